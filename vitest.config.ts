@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { relative, sep } from "node:path";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { builtModules } from "./host/tools/testing/built-modules.mjs";
+import { builtFiles, builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
 import {
   CI_LIST,
@@ -67,7 +67,7 @@ const common = {
   setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts"],
   expect: { poll: { timeout: 60_000 } },
   // What is built is loaded as Node loads it.
-  server: { deps: { external: [/\/(dist|build)\//] } },
+  server: { deps: { external: [builtFiles()] } },
 };
 
 /** First the files with a process of their own. The others follow in a row, so that they keep theirs: first those that wait, then the long ones. */

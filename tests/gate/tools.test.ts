@@ -8,6 +8,7 @@ import { wasMoved } from "../../host/tools/firmware.mjs";
 import { type LockedPackage, lacking } from "../../host/tools/install.mjs";
 import { hideDecorators, showDecorators } from "../../host/tools/lint/assembly-format.mjs";
 import { withLock } from "../../host/tools/lock.mjs";
+import { builtFiles } from "../../host/tools/testing/built-modules.mjs";
 import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
@@ -99,6 +100,12 @@ describe("vitest's report", () => {
       failures: [expect.stringMatching(/^unhandled error during a.test.mjs > adds: Error: stray\n.*a.test.mjs:1/)],
     });
   });
+});
+
+it("vitest leaves only built files to Node, also in a checkout below a directory named build", () => {
+  const files = ["tests/a.test.ts", "host/build.ts", "dist/host/a.js", "build/packages/a.js"];
+  const built = files.filter((file) => builtFiles("/build/c++ (1)/").test(`/build/c++ (1)/${file}`));
+  expect(built).toEqual(["dist/host/a.js", "build/packages/a.js"]);
 });
 
 describe("what an install lacks", () => {

@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { builtModules } from "../../host/tools/testing/built-modules.mjs";
+import { builtFiles, builtModules } from "../../host/tools/testing/built-modules.mjs";
 
 /**
  * @param directory has the tests
@@ -13,7 +13,7 @@ export function serialConfig(directory: URL, timeout: number, maxWorkers = 1) {
   return defineConfig({
     plugins: builtModules(),
     test: {
-      server: { deps: { external: [/\/(dist|build)\//] } },
+      server: { deps: { external: [builtFiles()] } },
       root: fileURLToPath(directory),
       globalSetup: fileURLToPath(new URL("fresh-core.ts", import.meta.url)),
       include: ["**/*.test.ts"],

@@ -11,6 +11,15 @@ import { ROOT } from "../process.mjs";
 export const BUILT_VARIABLE = "METALRAFT_BUILT";
 const SHIPPED = /^(host|sim)[\\/]/;
 
+/**
+ * Matches the ids of built modules, which vitest leaves to Node. The directories above the checkout do not count,
+ * because one of them may be named `build`, too.
+ */
+export function builtFiles(root = ROOT) {
+  const checkout = root.replaceAll(sep, "/").replace(/[^\w/]/g, "\\$&");
+  return new RegExp(`^(${checkout}|(?!${checkout}))(.*/)?(dist|build)/`, "i");
+}
+
 /** @returns {import("vite").Plugin[]} */
 export function builtModules() {
   if (process.env[BUILT_VARIABLE] === undefined) return [];
