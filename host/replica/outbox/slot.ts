@@ -135,13 +135,28 @@ export class Slot {
         // The watch outlasts the signal, because a loop of retries may begin to spin when that is aborted.
         const endWatch = this.outbox.watchSend(this.id);
         try {
-          return checkResponse(await send(item, { signal, token }));
+          return this.#checkResponse(await send(item, { signal, token }));
         } finally {
           endWatch?.();
         }
       };
       sending().then(succeed, (error) => signal.aborted || end({ error }));
     });
+  }
+
+  /**
+   * `fetch` also resolves for status 500, which must not remove the item. A response does not tell whether a redirect
+   * has delivered the item or has led to a login page, so a redirect gets only a notice.
+   */
+  #checkResponse(result: unknown): unknown {
+    if (Object.prototype.toString.call(result) !== "[object Response]") return result;
+    const { ok, redirected, status } = result as Response;
+    if (!ok) throw new Error(`send returned a response with status ${status}${redirected ? ", after a redirect" : ""}`);
+    if (redirected) {
+      const text = `counts item ${textOf(this.id)} as sent, although a redirect may have led to a login page`;
+      this.outbox.report("outbox-stuck", "redirect", `${text}: give fetch the final URL and redirect: "error"`);
+    }
+    return result;
   }
 
   /** @returns whether the command has succeeded */
@@ -173,14 +188,6 @@ export class Slot {
     invariant(TRANSITIONS[this.#state].includes(state), "an outbox's item follows the table of transitions");
     this.#state = state;
   }
-}
-
-/** `fetch` also resolves for status 500, and for a login page after a redirect. Neither may remove the item. */
-function checkResponse(result: unknown): unknown {
-  if (Object.prototype.toString.call(result) !== "[object Response]") return result;
-  const { ok, redirected, status } = result as Response;
-  if (ok && !redirected) return result;
-  throw new Error(`send returned a response with status ${status}${redirected ? ", after a redirect" : ""}`);
 }
 
 /**

@@ -198,7 +198,8 @@ export class StallMonitor {
     const advice = this.listener.advise?.(handler) ?? "correct it, and kill this process";
     const named = nameHandler(handler, INDEX);
     const blocked = `has blocked this process for ${this.limit / 1000} s`;
-    const suspect = `The suspect is ${named}, with these items in flight: ${ITEMS}`;
+    const doubt = "But other code may be the cause, while send() only waits";
+    const suspect = `The suspect is ${named}, with these items in flight: ${ITEMS}. ${doubt}`;
     const [report, ending] =
       handler.kind === "send"
         ? [`something ${blocked}. ${suspect}`, `while it was blocked or short of memory. ${suspect}`]

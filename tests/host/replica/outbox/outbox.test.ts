@@ -12,6 +12,8 @@ type Member = Replica<typeof office>;
 
 const range = (length: number) => Array.from({ length }, (_, at) => at + 1);
 const delay = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+const redirected = (status: number) =>
+  Object.defineProperty(new Response(null, { status }), "redirected", { value: true });
 const hang = () => new Promise(() => {});
 const variant = (changes: object) => defineMachine({ ...OFFICE, initial: emptyOffice, ...changes });
 const running = (member: Member) => member as unknown as RunningReplica;
@@ -116,11 +118,19 @@ describe("an outbox", () => {
 
   it.each([
     ["500", new Response(null, { status: 500 })],
-    ["200, after a redirect", Object.defineProperty(new Response(), "redirected", { value: true })],
+    ["404, after a redirect", redirected(404)],
   ])("keeps an item whose send returns an unchecked response with status %s", async (status, response) => {
     const { post, recorded } = await setUp(() => response);
     await post([1]);
     expect(recorded).toEqual([["notSent", { id: 1, error: `send returned a response with status ${status}` }]]);
+  });
+
+  it("sends an item once whose response is ok after a redirect, and warns of login pages", async () => {
+    const machine = variant({ inputs: { sent: v.object({ id: v.number() }) } });
+    const { cluster, metric, post, recorded, sent } = await setUp(() => redirected(200), {}, machine);
+    await post([1], 2 * RETRY_MS);
+    expect([sent, recorded, await metric("stuck")]).toEqual([[1], [["sent", { id: 1 }]], 0]);
+    expect(cluster.notices).toEqual([expect.stringMatching(/counts item 1 as sent.*redirect: "error"/)]);
   });
 
   it.each([
