@@ -21,15 +21,17 @@ test("removeTree removes links but not their targets, and accepts a missing path
   const at = makeTree();
   removeTree(at("José"));
   removeTree(at("José"));
-  expect(readdirSync(at("."), { recursive: true })).toEqual(["outside", "outside/file"]);
+  expect(readdirSync(at("."), { recursive: true })).toEqual(["outside", join("outside", "file")]);
 });
 
 test("copyTree keeps contents, modes, times and the targets of links", () => {
   const at = makeTree();
   copyTree(at("José"), at("new/copy"));
   expect(readFileSync(at("new/copy/keys/key"), "utf8")).toBe("secret");
-  expect(statSync(at("new/copy/keys/key"))).toMatchObject({ mode: 0o100600, mtimeMs: 2_000_000 });
-  expect(statSync(at("new/copy/keys")).mode & 0o777).toBe(0o700);
+  expect(statSync(at("new/copy/keys/key")).mtimeMs).toBe(2_000_000);
+  // Windows keeps only the permission to write, so the modes are compared with the originals.
+  for (const name of ["keys", "keys/key"])
+    expect(statSync(at(`new/copy/${name}`)).mode).toBe(statSync(at(`José/${name}`)).mode);
   expect(readFileSync(at("new/copy/link/file"), "utf8")).toBe("kept");
 });
 
