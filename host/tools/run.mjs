@@ -16,6 +16,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   bench [arguments]     build, then run benchmarks; --help lists them
   test [part|path ...]  build, then run the quick tests, the named parts, or the tests under a path; --portable, --ci,
                         --long and --all choose a larger tier, and the last three install the programs that it needs
+  test --changed[=BASE] [--list]
+                        run (or list) the tests of the files that differ from the upstream branch, or from BASE
   coverage [path ...]   build, then write to coverage/ what the quick tests run, or the tests under the paths
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   fuzz-firmware [target ...]

@@ -8,6 +8,7 @@ import { availableParallelism } from "node:os";
 import { relative, resolve, sep } from "node:path";
 import { allowInstalling } from "../packages.mjs";
 import { progress, ROOT } from "../process.mjs";
+import { changedFiles, testsOf } from "./changed.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
 import { runSideBySide } from "./schedule.mjs";
@@ -20,7 +21,7 @@ import { loadQuickResults, saveResults, slowestFiles, timingsFile } from "./timi
 /** The part that all others need. */
 const BUILD = "build";
 
-const MORE_TESTS = "more tests: npm test -- DIRECTORY, bash .ci/run, npm run test:all";
+const MORE_TESTS = "more tests: npm test -- --changed, npm test -- DIRECTORY, bash .ci/run, npm run test:all";
 
 /**
  * @typedef {Part & { selection: readonly string[] }} Planned A part, with the tier and the files of its run.
@@ -188,10 +189,32 @@ function partsOfPath(path) {
 }
 
 /**
+ * Runs the tests of the changed files, or with `--list` only prints them.
+ * @param {string} flag `--changed` or `--changed=BASE`
+ * @param {readonly string[]} others The other arguments.
+ */
+async function testChanged(flag, others) {
+  const files = changedFiles(flag.split("=")[1]);
+  const tests = await testsOf(files);
+  progress(
+    files.length === 0 ? "no file has changed: name a base, as in --changed=HEAD~1" : `changed: ${files.join(" ")}`,
+  );
+  if (!others.includes("--list")) return tests.length === 0 || test(["--long", ...tests, ...others]);
+  for (const name of tests) process.stdout.write(`${name}\n`);
+  return true;
+}
+
+/**
  * @param {readonly string[]} args
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
 export async function test(args) {
+  const changed = args.find((argument) => /^--changed(=|$)/.test(argument));
+  if (changed !== undefined)
+    return testChanged(
+      changed,
+      args.filter((argument) => argument !== changed),
+    );
   const { parts, tier } = planRun(args);
   const quick = tier === "ci" ? loadQuickResults() : [];
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
