@@ -40,21 +40,21 @@ export interface ClusterServicesOptions {
   readonly join?: readonly SocketAddress[] | undefined;
   readonly machine: KvMachine;
   readonly kind: ClusterKind;
-  /** For nodes that use TLS. */
+  /** The TLS credentials, if the nodes use TLS. */
   readonly credentials?: CredentialSource | undefined;
-  /** Follows requests to the leader. */
+  /** Traces requests on their way to the leader. */
   readonly tracer?: Tracer | undefined;
   readonly client: MemberClient;
   readonly runtime: ServerRuntime;
   /** The node's record of whether the cluster has users. */
   readonly usersMemory: UsersMemory;
-  /** See `ServerConfig`. */
+  /** Whether a node that knows of no users serves its status and local reads without a quorum. See `ServerConfig`. */
   readonly statusWithoutQuorum?: boolean | undefined;
   readonly isRemoved: () => boolean;
   readonly onUnrecorded: AuthActivationOptions["onUnrecorded"];
   /** The default time limit for a call, in ms. */
   readonly timeout: number;
-  /** See {@link StoreServiceOptions}. */
+  /** The password hasher: see {@link StoreServiceOptions}. */
   readonly passwords?: Passwords | undefined;
   readonly budget?: StoreServiceOptions["budget"];
   readonly historyBytes: number;
@@ -66,13 +66,13 @@ export interface ClusterServicesOptions {
 const RESPONSE_OVERHEAD_BYTES = 64 << 10;
 
 export class ClusterServices {
-  /** The interface for protocols. */
+  /** The store's service, which the client protocols call. */
   readonly service: StoreService;
-  /** The members and the leader, for protocols. */
+  /** Membership changes and leadership transfers, which the client protocols call. */
   readonly administration: Administration;
   /** The routes for the other nodes. */
   readonly routes: readonly Route[];
-  /** The way to the leader, for every request of this server. */
+  /** Routes every request of this server to the leader. */
   readonly router: LeaderRouter;
   /** Asks a peer over HTTP whether this node is still a member. */
   readonly askListing: RemovalMonitorOptions["ask"];
@@ -182,14 +182,14 @@ export class ClusterServices {
     this.service.removed();
   }
 
-  /** Ends watches, and what is done regularly. Requests in flight may still need the leader. */
+  /** Ends watches and periodic tasks. Requests in flight can still reach the leader. */
   stop(): void {
     this.#version?.stop();
     this.#remoteAuthorizer?.stop();
     this.service.close();
   }
 
-  /** Call it after the last request: the leader refuses a forwarded one until this node has learned the cluster's identity. */
+  /** Call this after the last request: the leader refuses forwarded ones until this node has the cluster identity. */
   close(): void {
     this.#identity?.stop();
   }

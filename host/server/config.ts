@@ -18,7 +18,7 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly id: number;
   /** The cluster's name, as a number. */
   readonly cluster: bigint;
-  /** For a new node: the identity of the only cluster that it may join. By default it takes that of its first leader. */
+  /** For a new node: the identity of the only cluster that it may join. By default, that of its first leader. */
   readonly identity?: bigint | undefined;
   /** The data directory. Without one, log and snapshots are in memory, and end with the server. */
   readonly data: string | undefined;
@@ -28,13 +28,13 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly members: readonly MemberSpec[];
   /** The new addresses, if all members have moved. */
   readonly moved?: readonly MemberSpec[] | undefined;
-  /** Members whose addresses override the stored ones. The node has its own recorded (member/address-registration.ts). */
+  /** Members whose addresses override the stored ones. The node registers its own (member/address-registration.ts). */
   readonly addresses?: readonly MemberSpec[] | undefined;
   /** The members as the flags of `serve` list them. They may be out of date (member/list-check.ts). */
   readonly listed?: readonly MemberSpec[] | undefined;
   /** HTTP addresses of members, for a node that is added later. */
   readonly join?: readonly SocketAddress[] | undefined;
-  /** The headers with which a node without a certificate logs in when it asks those members. */
+  /** The headers with which a node without a certificate logs in at the members in `join`. */
   readonly loginHeaders?: (() => Readonly<Record<string, string>>) | undefined;
   /** The address for Raft; undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
@@ -48,13 +48,13 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly statusWithoutQuorum?: boolean | undefined;
   /** The name at which other nodes ask this one before it is a member. It answers to that name, too. */
   readonly hostName?: string | undefined;
-  /** Undefined without TLS. */
+  /** The TLS files, and whether clients may connect without a certificate. Undefined without TLS. */
   readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
   /** For a cluster with boards, over UDP; undefined for a cluster of servers. */
   readonly boards?: BoardPlan | undefined;
   /** Overrides of the core's memory plan. */
   readonly capacity?: Partial<Capacity> | undefined;
-  /** The total for the memory that is held for clients; by default, see service/limits.ts. */
+  /** The memory budget for all clients together, in bytes. For the default, see service/limits.ts. */
   readonly clientBytes?: number | undefined;
   /** Hashes passwords; by default at a cost that suits hashes on a disk. */
   readonly passwords?: Passwords | undefined;
@@ -66,7 +66,7 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly otlp?: { readonly url: string; readonly ratio?: number } | undefined;
   /** Cancels a start that waits for the lock on the data directory. */
   readonly signal?: AbortSignal | undefined;
-  /** A request failed because of a bug in this program. The error has been logged. */
+  /** Called when a request fails because of a bug in this program. The error has been logged. */
   readonly onError?: ((error: unknown) => void) | undefined;
   readonly onLeader?: ((leader: number, term: number) => void) | undefined;
   readonly onMembers?: ((ids: readonly number[]) => void) | undefined;
@@ -87,7 +87,7 @@ export const DEFAULT_TUNING: Omit<ServerTuning, "quotaBytes"> = {
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,
 };
 
-/** The default quota depends on the directory, so only the server can fill it in. */
+/** The tuning before the server fills in the default quota, which depends on the data directory. */
 export type GivenTuning = typeof DEFAULT_TUNING & Pick<QuotaSettings, "quotaBytes">;
 
 /** The given tuning, with the defaults of {@link DEFAULT_TUNING}. Other fields are dropped. */

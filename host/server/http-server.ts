@@ -40,20 +40,20 @@ import { Metrics, type StoreStats } from "./observe/metrics.js";
 import type { StoreService } from "./service/store-service.js";
 
 export interface HttpServerOptions extends Omit<NodeSources, "status"> {
-  /** Its configuration contains the HTTP addresses of the members; see member-address.ts. */
+  /** The Raft node. Its configuration contains the HTTP addresses of the members: see member-address.ts. */
   readonly node: ServedNode<KvResult> & AdministeredNode;
   readonly machine: ReadableMachine;
   readonly cluster: bigint;
-  /** A cluster of servers by default. */
+  /** The kind of cluster. By default, a cluster of servers. */
   readonly kind?: ClusterKind;
-  /** Shared with the other protocols; by default, one of its own. */
+  /** The administration that is shared with other protocols. By default, the server creates its own. */
   readonly administration?: Administration;
   readonly store: StoreService;
   /** Further routes. */
   readonly routes?: readonly Route[];
   /** The time limit for answering a request, in ms; 5,000 by default. */
   readonly requestTimeout?: number;
-  /** Omit it if neither this port nor those of the other nodes use TLS. */
+  /** The TLS settings. Omit them if neither this port nor those of the other nodes use TLS. */
   readonly security?: ClientSecurity | undefined;
   readonly runtime?: ServerRuntime;
   /** Handles gRPC calls. */
@@ -63,20 +63,20 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly onError?: (error: unknown) => void;
   /** The data directory, whose disk the metrics describe. */
   readonly directory?: string;
-  /** Limits the requests that one address may make, without calls of gRPC. */
+  /** Limits the rate of requests from each address. It does not count gRPC calls. */
   readonly rates?: RateLimiter | undefined;
-  /** Follows requests. */
+  /** Traces requests. */
   readonly tracer?: Tracer | undefined;
   readonly router: LeaderRouter;
   /** The cluster's identity, as far as this node knows it. */
   readonly identity?: () => bigint;
-  /** For the metrics. */
+  /** The store's statistics, for the metrics. */
   readonly storeStats?: () => StoreStats;
   /** Which names in the Host header the API answers to; by default all. */
   readonly hosts?: HostCheckOptions;
 }
 
-/** The routes of the port for metrics and health, by name, and how many may be connected to it. */
+/** The names of the routes on the separate port for metrics and health, and that port's connection limit. */
 const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_SLOTS = 64;
 
@@ -89,7 +89,7 @@ export class HttpServer {
   readonly #runtime: ServerRuntime;
   readonly #onRequest: RequestHandler;
   readonly #listener: ClientListener;
-  /** For metrics and health alone. */
+  /** The listener of the separate port for metrics and health. */
   readonly #probes: ClientListener;
   readonly #requestTimeout: number;
   readonly #onError: (error: unknown) => void;
@@ -227,12 +227,12 @@ export class HttpServer {
     this.#history.note(this.#node.status);
   }
 
-  /** The log was synced in this many ms. */
+  /** Records how many ms a sync of the log took. */
   observeSync(duration: number): void {
     this.#metrics.observeSync(duration);
   }
 
-  /** A request was answered that did not come by the routes of this service. */
+  /** Records the metrics of a request that did not come through this server's routes, such as a gRPC call. */
   observeRequest(method: string, route: string, status: number, seconds: number): void {
     this.#metrics.observeRequest(method, route, status, seconds);
   }
@@ -273,7 +273,7 @@ export class HttpServer {
     }).onRequest;
   }
 
-  /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
+  /** @throws {HttpError} when the cluster has users, and the caller may not use the resource */
   async #admit({ caller, deadline, method }: RequestContext, access: RouteAccess | undefined): Promise<void> {
     const required = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
     await permit(this.#store.access, () => [required], { caller, deadline });

@@ -46,7 +46,7 @@ export interface Persistence {
   readonly isLegacy: boolean;
   stats(): WalStats;
   /**
-   * Call it before the node starts.
+   * Checks that the stored data is this node's. Call it before the node starts.
    * @param onRepair called if node.json is damaged, and will be written again
    * @returns the initial members, if the directory names them
    * @throws {UsageError | StorageError} if the data is another node's
@@ -59,7 +59,7 @@ export interface Persistence {
 
 export interface PersistenceEvents {
   readonly events: NodeEvents;
-  /** The log was synced in this many ms. */
+  /** Called after each sync of the log, with its duration in ms. */
   readonly onSync: (duration: number) => void;
   /** The index that the node has applied. */
   readonly applied: () => number;

@@ -194,7 +194,7 @@ export class Server {
     return this.#http.handle(request);
   }
 
-  /** Rejects, with everything closed again, if an address or the data directory cannot be used. */
+  /** Starts the server. Rejects, with everything closed again, if an address or the data directory cannot be used. */
   async start(): Promise<void> {
     const { data, http, listen, log, metrics } = this.#config;
     const { hasSockets, runtime } = this.#environment;

@@ -20,9 +20,9 @@ import type { ServerTuning } from "./tuning.js";
 
 const DEFAULT_HOST = "127.0.0.1";
 const MAX_PRIORITY = 255;
-/** A single node has no peers to wait for. */
+/** The tuning of a single node, which has no peers to wait for. */
 const SINGLE_TUNING = { electionTimeout: 10, electionJitter: 1, heartbeat: 5, quiesceRounds: 1, clientRate: 0 };
-/** A single node needs little memory for replication, and starts sooner without it. */
+/** The memory plan of a single node. It needs little for replication, and so starts sooner. */
 const SINGLE_CAPACITY = {
   nodes: 3,
   windowEntries: 4096,
@@ -31,7 +31,7 @@ const SINGLE_CAPACITY = {
   inflightBytes: MAX_MESSAGE_BYTES,
   uncommittedBytes: 2 * MAX_MESSAGE_BYTES,
 };
-/** Hashes that are only in memory cannot be stolen from a disk, so they may be cheap. */
+/** The hashing cost without a data directory. It may be low, because no hash can be stolen from a disk. */
 const MEMORY_PASSWORD_COST = { ln: 4, r: 1, p: 1 };
 /** ms between two checks whether the server answers. */
 const POLL_MS = 2;

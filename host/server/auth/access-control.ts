@@ -16,7 +16,7 @@ export interface CallOptions {
   readonly givesUp?: (() => boolean) | undefined;
 }
 
-/** Somebody was allowed something. */
+/** The result of a successful authorization. */
 export interface Permit {
   /** The auth store's revision, 0 where there are no users. Log entries carry it: see kv/guard.ts. */
   readonly revision: number;
@@ -25,12 +25,14 @@ export interface Permit {
 
 /** Access control: the only decision on permissions, for requests of the store and for all others. */
 export interface AccessControl {
-  /** Whether the caller may do all of this: there is a response at once where the cluster has no users, and usually also where it
-   * has. Rejects with a {@link StoreError} if they may not. */
+  /**
+   * Authorizes the caller for all these permissions, or rejects with a {@link StoreError}. Returns synchronously if the
+   * cluster has no users, and usually otherwise too.
+   */
   allow(permissions: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit>;
 }
 
-/** A change of users and roles, as it is asked for: passwords are hashed before anything is proposed. */
+/** A requested change of users and roles. Its password is still plain text, and is hashed before it is proposed. */
 export type UserOrder =
   | PasswordlessChange
   | { readonly kind: "enable" }
@@ -45,7 +47,7 @@ export interface UserService {
     required: RequiredPermission,
     options?: CallOptions,
   ): Promise<{ readonly header: Header; readonly authStore: AuthStore }>;
-  /** A token that says who its bearer is, for a while, to any node. */
+  /** Checks a password, and returns a token that every node accepts for a while. */
   logIn(
     name: string,
     password: string,

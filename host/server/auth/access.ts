@@ -13,14 +13,14 @@ import type { RemoteAuthorizer } from "./remote-authorizer.js";
 export interface AccessOptions {
   /** This node's auth store. */
   readonly authStore: () => AuthStore;
-  /** Resolves when they are as new as any that somebody was told of before. */
+  /** Resolves when this node's auth store has every change that was acknowledged before the call. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly authenticator: Authenticator;
-  /** Decides while this node's auth store may be out of date. */
+  /** Asks other members to authorize while this node's auth store may be out of date. */
   readonly remoteAuthorizer?: Pick<RemoteAuthorizer, "allow" | "isDoubtful"> | undefined;
 }
 
-/** Ends the streams of a cluster without users when it gets some. Clients then log in. */
+/** The error that ends open streams when authentication is turned on. Clients then log in. */
 const LOG_IN = new StoreError("ErrInvalidAuthToken", "this cluster has users by now: log in");
 const OPEN: Permit = { revision: 0, identity: { kind: "stranger", problem: LOG_IN } };
 
@@ -51,7 +51,7 @@ export class Access implements AccessControl {
     return remote.isDoubtful ? openTo(options) : await this.allow(permissions, options);
   }
 
-  /** Why somebody who was allowed something may no longer do it; undefined if they may. */
+  /** Checks an earlier permit against the current auth store. Returns the error, or undefined if it still holds. */
   checkPermit({ identity }: Permit, required: RequiredPermission): StoreError | undefined {
     return authorize(this.options.authStore(), identity, [required]);
   }
@@ -71,7 +71,7 @@ export class Access implements AccessControl {
   }
 }
 
-/** A certificate is as good when there are users. */
+/** The permit in a cluster without users. It keeps a certificate's identity, which stays valid once there are users. */
 function openTo({ caller }: CallOptions): Permit {
   const certified = caller?.certified;
   return certified === undefined ? OPEN : { revision: 0, identity: certified };

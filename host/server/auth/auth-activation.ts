@@ -21,12 +21,12 @@ import type { MemberResponse } from "../environment/member-client.js";
 import { ACCESS_PATH, USERS_PATH } from "../net/http/forwarded-paths.js";
 import type { Route } from "../net/http/route.js";
 
-/** The fact that a node keeps across restarts. */
+/** A node's durable record of whether its cluster may have users. */
 export interface UsersMemory {
   /** Whether the cluster may have users. */
   readonly hasUsers: boolean;
   keep(hasUsers: boolean): void;
-  /** Keeps that there may be users, and resolves when that survives a power failure. */
+  /** Records that there may be users, and resolves when the record is durable. */
   record(): Promise<void>;
 }
 
@@ -38,17 +38,17 @@ export interface AuthActivationOptions {
   readonly authStore: () => AuthStore;
   /** Whether the cluster has an identity, and so no member of a release that makes no records. */
   readonly isUpgraded: () => boolean;
-  /** Users are being turned on, and these members have not recorded it. */
+  /** Called while users are being turned on, with the members that have not recorded it. */
   readonly onUnrecorded: (ids: readonly number[]) => void;
 }
 
 /** The time limit for a member's response, in ms. It may have to write to its disk. */
 const RESPONSE_MS = 1000;
-/** The response of a release without {@link USERS_PATH}. */
+/** The status with which a release without {@link USERS_PATH} responds. */
 const NOT_FOUND = 404;
 
 export class AuthActivation {
-  /** For the other members. */
+  /** The route at which other members read this node's record of users, or ask it to make one. */
   readonly route: Route = {
     name: "users-record",
     path: USERS_PATH,
@@ -62,11 +62,11 @@ export class AuthActivation {
       },
     },
   };
-  /** The activations that this node is carrying out. */
+  /** The number of activations that this node is carrying out. */
   #inFlight = 0;
-  /** The end of the log after the last one. An entry with an unknown outcome lies before it. */
+  /** The end of the log after the last activation. An activation with an unknown outcome lies before it. */
   #proposed = { term: 0, index: 0 };
-  /** How often this node was told to record. A leader's word from before the last time is void. */
+  /** How often this node was told to record users. A leader's "no users" from before the last time is void. */
   #records = 0;
   #isSettling = false;
 
@@ -150,7 +150,7 @@ export class AuthActivation {
     return status === 200 || status === NOT_FOUND;
   }
 
-  /** Raft's connection may work although a member's HTTP address leads elsewhere. */
+  /** Asks a member over the Raft connection, which may work although its HTTP address leads elsewhere. */
   #askOverRaft(id: number, kind: number): Promise<boolean> {
     const { requests } = this.options.node;
     return requests.request(id, kind, new Uint8Array(0), { timeout: RESPONSE_MS }).then(
@@ -160,6 +160,7 @@ export class AuthActivation {
   }
 
   /**
+   * Has the members record that the cluster may have users.
    * @returns the members that have not recorded it
    * @throws {ClusterError} if the others are no majority
    */
@@ -179,7 +180,10 @@ export class AuthActivation {
     throw new ClusterError("not ready", `${reason}. Check that they run, and that their disks have room`);
   }
 
-  /** @returns whether the member has recorded it, or is of an earlier release: see {@link completeRecords} */
+  /**
+   * Has one member record that the cluster may have users.
+   * @returns whether the member has recorded it, or is of an earlier release: see {@link completeRecords}
+   */
   async #recordAt(id: number): Promise<boolean> {
     if (id === this.options.node.status.id) return await this.#record();
     const response = await this.#send(id, { ...question(USERS_PATH), method: "POST" });

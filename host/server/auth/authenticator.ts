@@ -27,7 +27,10 @@ export class Authenticator {
     this.#tokens = new TokenCache(runtime);
   }
 
-  /** At once, except for the first password from an address. A password or a token takes precedence over a certificate. */
+  /**
+   * Identifies a caller, synchronously except for the first password from an address. A password or a token takes
+   * precedence over a certificate.
+   */
   identify(caller: Caller, authStore: AuthStore): Identity | Promise<Identity> {
     const { authorization, certified } = caller;
     if (authorization !== undefined) {

@@ -7,7 +7,7 @@ import { isIP } from "node:net";
 import { HttpError } from "../../http/http-error.js";
 import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 
-/** These tell nothing of the data. A node that joins is asked for its version under a name that it does not know yet. */
+/** The paths exempt from the host check. They reveal no data, and a joining node does not know its own name yet. */
 const OPEN_PATHS = ["/healthz", "/livez", "/readyz", VERSION_PATH];
 const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/i;
 const PATTERN = /^(\*|(\*\.)?\w[\w.-]*)$/;

@@ -18,18 +18,18 @@ import type { Caller } from "../net/caller.js";
 import { MAX_ADDRESSES, subnetOf } from "../net/client-subnet.js";
 import { Digests } from "./digests.js";
 
-/** Wrong passwords that cost nothing: people mistype. */
+/** The number of wrong passwords from an address that cause no delay: people mistype. */
 const FREE_PER_ADDRESS = 5;
 const FREE_PER_SUBNET = 50;
 const MIN_DELAY_MS = 1000;
 const MAX_DELAY_MS = 60_000;
-/** ms after which one wrong password is forgotten. */
+/** The time after which one wrong password is forgotten, in ms. */
 const FORGET_MS = 30_000;
 /** The number of wrong passwords that are recognized when they come again. */
 const MAX_REMEMBERED = 10_000;
 const UNKNOWN_ADDRESS = "unknown";
 
-/** All that decides whether a password is right: when the user's hash changes, it is another attempt. */
+/** Everything that decides whether a password is right. With a new password hash, it counts as another login. */
 export type Login = readonly [name: string, ...secrets: string[]];
 
 type Origin = Pick<Caller, "address" | "via">;
@@ -37,7 +37,7 @@ type Origin = Pick<Caller, "address" | "via">;
 /** A user who has logged in from an address. */
 interface KnownLogin {
   readonly digest: string;
-  /** The other passwords that have come from there for this user, checked or not: their number, and the last one with its time. */
+  /** The number of other passwords tried from that address for this user, and the last one with its time. */
   guesses: number;
   lastGuess: string;
   guessedAt: number;
@@ -47,13 +47,13 @@ interface KnownLogin {
 export interface Attempt {
   /** The subnet of the connection. */
   readonly subnet: string;
-  /** The same password was wrong before, and still is. */
+  /** Whether this password was already found wrong, and the user's hash has not changed since. */
   readonly isKnownWrong: boolean;
   /** @throws {StoreError} when it is too early to check the password */
   expectTime(): void;
-  /** The password was checked, and is wrong. */
+  /** Records that the password was wrong. */
   fail(): void;
-  /** The password was checked, and is right. */
+  /** Records that the password was right. */
   succeed(): void;
 }
 
@@ -115,7 +115,7 @@ export class LoginThrottle {
   }
 }
 
-/** A claimed address counts apart from the real one, which its claimant could otherwise lock out. */
+/** The key under which failures count. A claimed address counts separately, so it cannot lock out the real one. */
 function sourceOf({ address = UNKNOWN_ADDRESS, via }: Origin): string {
   return via === undefined ? address : `${address} via ${subnetOf(via)}`;
 }
@@ -136,7 +136,7 @@ class FailureCounts {
     return count;
   }
 
-  /** ms until the next attempt; not positive if it need not wait. */
+  /** The time until the source may try again, in ms; not positive if it need not wait. */
   delay(source: string): number {
     const { count, last } = this.#of(source);
     return count < this.free ? 0 : last + Math.min(MAX_DELAY_MS, MIN_DELAY_MS * 2 ** (count - this.free)) - this.now();

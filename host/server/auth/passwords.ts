@@ -12,7 +12,7 @@ import { Digests } from "./digests.js";
 import type { Attempt } from "./login-throttle.js";
 
 interface Cost {
-  /** The binary logarithm of N. */
+  /** The binary logarithm of scrypt's cost parameter N. */
   readonly ln: number;
   readonly r: number;
   readonly p: number;
@@ -27,28 +27,28 @@ export interface PasswordOptions {
   readonly isSynchronous?: boolean;
 }
 
-/** 16 MiB of memory, and as much work as OWASP's password storage cheat sheet asks for. */
+/** The default cost: 16 MiB of memory, and as much work as OWASP's password storage cheat sheet asks for. */
 const COST: Cost = { ln: 14, r: 8, p: 5 };
 const SALT_BYTES = 16;
 const KEY_BYTES = 32;
 const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+/=]+)$/;
-/** Different passwords that may wait. After a restart all users log in at once, and clients take an error as final. */
+/** The queue limit for distinct passwords. After a restart all users log in at once, and clients do not retry. */
 export const MAX_WAITING = 1024;
-/** The limit for one subnet. */
+/** The maximum number of passwords from one subnet that wait to be hashed. */
 export const MAX_WAITING_PER_SUBNET = 512;
-/** Passwords that are known to be right, so that many clients with one password cost one hash. */
+/** How many verified passwords are cached, so that many clients with one password cost one hash. */
 const MAX_KNOWN = 2 * MAX_WAITING;
 
 export class Passwords {
-  /** Passwords together with the hash that they fit. */
+  /** The digests of verified pairs of hash and password. */
   readonly #known = new Digests(MAX_KNOWN);
-  /** The checks in flight, by hash and password: all instances of a service show the same one. */
+  /** The checks in flight, by hash and password. All instances of a service send the same password. */
   readonly #checks = new Map<string, Promise<boolean>>();
   #queue: Promise<unknown> = Promise.resolve();
   /** The subnets of the passwords that wait, or are being hashed. */
   readonly #waiting: (string | undefined)[] = [];
 
-  /** @param cost of new hashes; those that exist have their own */
+  /** @param cost the cost of new hashes; an existing hash records its own */
   constructor(
     private readonly cost = COST,
     private readonly options: PasswordOptions = {},

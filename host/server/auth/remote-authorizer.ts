@@ -41,20 +41,20 @@ export interface RemoteAuthorizerOptions {
   readonly runtime?: ServerRuntime;
 }
 
-/** A member's decision; undefined if none can tell. */
+/** A member's authorization decision; undefined if no member can decide. */
 type Decision = "allowed" | StoreError | undefined;
 
 /** The time limit for a member's response, in ms. */
 const RESPONSE_MS = 500;
-/** The same if the member has to check a password, which is slow on purpose. */
+/** The time limit for a member's response if it has to check a password, which is slow on purpose, in ms. */
 const PASSWORD_RESPONSE_MS = 2000;
 /** The time limit for one attempt to catch up, in ms. */
 const CATCH_UP_MS = 30_000;
 /** ms between two attempts to learn whether there are users. */
 const POLL_MS = 1000;
-/** The same for a request that waits for a leader, or for this node's start. */
+/** The pause before a request asks again, while it waits for a leader or for this node's start, in ms. */
 const RETRY_MS = 100;
-/** The response of a member that cannot tell. */
+/** The status with which a member responds if it cannot decide. */
 const UNAVAILABLE = 503;
 
 export class RemoteAuthorizer {
@@ -66,7 +66,7 @@ export class RemoteAuthorizer {
   #wasToldOpen = false;
   #hasStarted = false;
   #wasRemoved = false;
-  /** This node was no voter when it started, and has had no leader since. An activation may have missed it. */
+  /** This node was no voter when it started, and has had no leader since, so it may have missed turning users on. */
   #isUnprepared = false;
   #catchingUp: Promise<void> | undefined;
 
@@ -144,7 +144,7 @@ export class RemoteAuthorizer {
     }
   }
 
-  /** Asks without a caller, too: otherwise a node would not know about the users once the others are down again. */
+  /** Finds out in the background whether there are users, so that the node knows it if the others go down again. */
   #poll(): void {
     const { memory, node } = this.options;
     this.leaderChanged();
@@ -167,21 +167,21 @@ export class RemoteAuthorizer {
     return !this.#hasStarted && !this.options.node.health.isDamaged;
   }
 
-  /** A node with an empty log has nothing to show. */
+  /** Whether the status may be served without a member's decision. A node with an empty log has nothing to show. */
   #showsStatus(): boolean {
     const { node, statusWithoutQuorum = true } = this.options;
     const { lastIndex, running } = node.status;
     return !this.#hasRecord() && (this.#wasToldOpen || statusWithoutQuorum || (running && lastIndex === 0));
   }
 
-  /** A node with a leader catches up instead. */
+  /** Whether local reads may be served without a member's decision. A node with a leader catches up instead. */
   #servesLocalReads(): boolean {
     const { node, statusWithoutQuorum = true } = this.options;
     const isAlone = this.#hasStarted && !this.#wasRemoved && keepsState(node) && node.status.leader === 0;
     return statusWithoutQuorum && isAlone && !this.#hasRecord();
   }
 
-  /** Strangers read it, so it says no more about this node than `/readyz`. */
+  /** The error if no member can decide. Unauthenticated callers read it, so it reveals no more than `/readyz`. */
   #refusal(isExact: boolean): StoreError {
     const { memory, node } = this.options;
     const { leader, running } = node.status;
@@ -209,7 +209,7 @@ export class RemoteAuthorizer {
     });
   }
 
-  /** Resolves at once if this node cannot catch up at present. Never rejects. */
+  /** Catches up with the leader, or resolves at once if this node cannot at present. Never rejects. */
   async #catchUp(): Promise<void> {
     const { node, refresh } = this.options;
     if (!this.isDoubtful || node.status.leader === 0 || !keepsState(node)) return;
@@ -255,7 +255,7 @@ export class RemoteAuthorizer {
     if (isRefused) this.options.memory.keep(true);
   }
 
-  /** Rejects if the member cannot tell. */
+  /** Asks one member to authorize the caller. Rejects if that member cannot decide. */
   async #askMember(
     address: SocketAddress,
     target: string,

@@ -9,12 +9,12 @@ import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from ".
 export const LOGIN: RequiredPermission = { kind: "login" };
 export const ROOT_ROLE: RequiredPermission = { kind: "root" };
 
-/** To read or write all keys of a lease. */
+/** The permission to read or write all keys of a lease. */
 export function leaseKeysPermission(leases: Leases, lease: bigint, access: "read" | "write"): RequiredPermission {
   return { kind: "each", access, from: (key) => leases.keyFrom(lease, key) };
 }
 
-/** @param leases which keys a lease deletes when it ends */
+/** @param leases tells which keys a lease deletes when it ends */
 export function requiredPermissions(
   asked: StoreRequest,
   { leases }: Pick<KeySpace, "leases">,
@@ -41,7 +41,7 @@ export function requiredPermissions(
     return [{ kind: "write", key }, ...(prevKv === true ? [{ kind: "read", key } as const] : []), ...attached];
   }
 
-  /** Both branches: which of them is taken would tell what was compared. */
+  /** The permissions for both branches of a transaction, whichever is taken, and for its comparisons. */
   function permissionsForTxn({ compare, failure, success }: TxnRequest): RequiredPermission[] {
     const compared = compare.map(({ end, key }): RequiredPermission => ({ kind: "read", key, end }));
     return [...compared, ...[...success, ...failure].flatMap(permissionsForOperation)];

@@ -11,13 +11,13 @@ import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { verifyToken } from "./tokens.js";
 
-/** In ms. A token may live so much longer than it says. */
+/** How long a verified token is cached, in ms. A token may outlive its expiry by this much. */
 const REMEMBER_MS = 1000;
 const MAX_TOKENS = 10_000;
 
 export class TokenCache {
   readonly #recent = new Map<string, Identity>();
-  /** Each request or stream has a caller object of its own. */
+  /** The identity of each open call. Each request or stream has a caller object of its own. */
   #ofCalls = new WeakMap<Caller, Identity>();
   #secret: Uint8Array = new Uint8Array(0);
   #until = 0;

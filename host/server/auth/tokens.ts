@@ -15,7 +15,7 @@ import type { Caller } from "../net/caller.js";
 
 /** Seconds for which a token is valid. */
 export const TOKEN_SECONDS = 3600;
-/** Seconds for which what a node says of itself is valid: nodes work together even if their clocks differ by hours. */
+/** Seconds for which a node's own token is valid. It is long, so that nodes' clocks may differ by hours. */
 const NODE_SECONDS = 86_400;
 const NODE_NAME = "";
 
@@ -27,7 +27,7 @@ export function tokenOf({ secret }: AuthStore, { name, since }: Pick<User, "name
 }
 
 /**
- * How a node of the cluster calls another one; nobody in particular before authentication is enabled.
+ * The credentials with which a node calls another node. They are empty while authentication is off.
  * @param now seconds since 1970
  */
 export function nodeCaller({ isEnabled, secret }: AuthStore, now = seconds()): Caller {

@@ -68,7 +68,7 @@ export class UsersPoll {
     return this.options.hasNoRecord() && describe(votersOf(this.#members())) === question;
   }
 
-  /** None while the node reads its log. */
+  /** The members that this node knows: from its configuration, or those salvaged if it is not running. */
   #members(): readonly MemberInfo[] {
     const { node } = this.options;
     return node.status.running ? node.members() : node.salvagedMembers();

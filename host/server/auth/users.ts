@@ -20,9 +20,9 @@ export interface UsersOptions {
   readonly authenticator: Authenticator;
   readonly passwords: Passwords;
   readonly present: () => AuthStore;
-  /** Resolves when the auth store here is as new as any that somebody was told of before. */
+  /** Resolves when this node's auth store has every change that was acknowledged before the call. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
-  /** Has a request applied. */
+  /** Proposes a request, and resolves when it is applied. */
   readonly submit: (request: StoreRequest, options: CallOptions) => Promise<unknown>;
   readonly header: () => Header;
   readonly runtime?: Pick<ServerRuntime, "randomBytes"> | undefined;
@@ -67,7 +67,7 @@ export class Users implements UserService {
     return { header: header(), token: authenticator.issueToken(authStore, userOf(authStore, name)) };
   }
 
-  /** The change with all that is random or costs time: members only copy it. */
+  /** Prepares a change for the log: hashes passwords and draws secrets, so that applying it is deterministic. */
   async #settled(order: UserOrder): Promise<AuthChange> {
     const { runtime = SYSTEM_RUNTIME } = this.options;
     if (order.kind === "enable") return { kind: "enable", secret: runtime.randomBytes(SECRET_BYTES) };
@@ -77,7 +77,7 @@ export class Users implements UserService {
   }
 }
 
-/** @throws {StoreError} for what would be stored and never work */
+/** @throws {StoreError} for a change that could be stored, but would never work */
 function checkOrder(order: UserOrder): void {
   const names = ["user" in order ? order.user : "", "role" in order ? order.role : ""];
   if (names.some((name) => name.length > MAX_NAME_LENGTH)) {

@@ -8,7 +8,7 @@ import { ClusterError } from "./cluster-error.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
 
-/** A member that has not responded for so many ms receives nothing, whatever the leader sends. */
+/** A member that has not responded for this many ms counts as receiving nothing, whatever the leader sends. */
 const MAX_SILENCE_MS = 5000;
 
 type Row = Required<MemberInfo>;
@@ -20,7 +20,7 @@ export function membersBody(node: AdministeredNode): MembersBody {
   return membersIn(node.report(), node.configuration());
 }
 
-/** The same from a node's report. */
+/** The members as JSON, made from a node's report and its configuration. */
 export function membersIn(
   { id: own, lastIndex, leader, members, term }: NodeReport,
   { index, joint, pending }: { readonly index: number; readonly joint: boolean; readonly pending: boolean },
@@ -51,7 +51,7 @@ function describe({ address, id, priority, roles }: Row): Omit<MemberBody, "matc
   return { id, role: kind, witness, promote: (roles & MemberRole.PROMOTE) !== 0, priority, raft, http: http ?? null };
 }
 
-/** A future voter begins as a learner, which the leader promotes. */
+/** Adds a member. A future voter begins as a learner, which the leader promotes. */
 export function withMember(members: readonly Row[], wanted: NewMember): Edited {
   const promote = wanted.role === "voter" ? MemberRole.PROMOTE : 0;
   const witness = wanted.witness ? MemberRole.WITNESS : 0;
@@ -67,13 +67,13 @@ export function withMember(members: readonly Row[], wanted: NewMember): Edited {
   throw new ClusterError("member exists", message);
 }
 
-/** There is no member with this id; it cannot be removed. */
+/** Removes a member. Throws if no member has this id. */
 export function withoutMember(members: readonly Row[], id: number): Edited {
   expectMember(members, id);
   return members.filter((member) => member.id !== id);
 }
 
-/** A learner that is to be a voter is promoted by the leader once it has caught up. */
+/** Changes a member. A learner that is to be a voter is promoted by the leader once it has caught up. */
 export function withChange(members: readonly Row[], id: number, change: MemberChange): Edited {
   const there = expectMember(members, id);
   const before = parseMemberAddress(there.address);
@@ -88,7 +88,7 @@ export function withChange(members: readonly Row[], id: number, change: MemberCh
   return members.map((member) => (member.id === id ? row : member));
 }
 
-/** Exactly these members; what the request omits of an existing member stays as it is. */
+/** Replaces the members with `wanted`. An existing member keeps the fields that the request omits. */
 export function exactly(members: readonly Row[], wanted: readonly WantedMember[]): Edited {
   const rows = wanted.map((one, at) => {
     if (wanted.findIndex(({ id }) => id === one.id) !== at)

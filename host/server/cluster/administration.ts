@@ -20,11 +20,11 @@ export interface AdministrationOptions {
   readonly node: AdministeredNode;
   readonly router: LeaderRouter;
   readonly kind: ClusterKind;
-  /** For replicas, whose leader has no HTTP address. */
+  /** The way to a leader without an HTTP address, as in a cluster of replicas. */
   readonly remoteLeader?: RemoteLeader;
   /** The clock of deadlines. */
   readonly now: () => number;
-  /** Rejects with a {@link ClusterError} if one of these nodes does not understand what the log has already. */
+  /** Rejects with a {@link ClusterError} if a new member's release is too old for the entries in the log. */
   readonly expectCapable?: ((newMembers: Rows, all: Rows) => Promise<void>) | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface RemoteLeader {
     target: Rows,
     options: { readonly base: number; readonly force: boolean; readonly timeout: number },
   ): Promise<number>;
-  /** @param to 0 for the best member */
+  /** @param to the new leader, or 0 for the most suitable member */
   transfer(to: number, timeout: number): Promise<TransferredBody>;
 }
 
@@ -48,16 +48,16 @@ export interface Asked {
   readonly origin: Origin;
 }
 
-/** The members after the change. */
+/** A function that computes the new members from the current ones. */
 export type Edit = (members: Rows) => Edited;
 
 /**
  * @param base the index of the configuration that was edited
- * @returns that of the new one
+ * @returns the index of the new configuration
  */
 type Submit = (target: NonNullable<Edited>, base: number) => Promise<number>;
 
-/** Each method throws a {@link ClusterError} if the change was not made, or its outcome is unknown. */
+/** Changes members and transfers leadership. Its methods throw a {@link ClusterError} on failure or unknown outcome. */
 export class Administration {
   constructor(private readonly options: AdministrationOptions) {}
 
@@ -68,7 +68,7 @@ export class Administration {
     return this.#lead(asked, "none", act, (leader, timeout) => leader.members(timeout));
   }
 
-  /** It can be repeated: if the members are already as requested, nothing changes. */
+  /** Changes the members. Idempotent: if they are already as requested, nothing changes. */
   change(asked: Asked, edit: Edit, force = false): Promise<ChangedBody> {
     const { expectCapable, node } = this.options;
     const change = (submit: Submit, ofLeader?: MembersBody) => async (): Promise<ChangedBody> => {
@@ -120,7 +120,7 @@ export class Administration {
     return this.#lead(asked, "again", act, (leader, remaining) => refusing(() => leader.transfer(to ?? 0, remaining)));
   }
 
-  /** The log does not check the caller of these requests, and a leader may not have applied the latest change of users yet. */
+  /** Authorizes the caller once the log is applied: a leader may not have applied the latest change of users yet. */
   async #authorize({ origin }: Asked): Promise<void> {
     const { node, now } = this.options;
     if (node.status.applied < node.status.lastIndex) await node.read("index");
@@ -165,7 +165,7 @@ export class Administration {
   }
 }
 
-/** The codes of the node's permanent errors, by name, as they may come from a peer. If one is missing here, the leader router tries again. */
+/** Maps the names of a node's permanent errors to error codes. The leader router retries all other errors. */
 const ERRORS: Readonly<Record<string, ClusterErrorCode>> = {
   ChangePendingError: "change pending",
   NotCaughtUpError: "not caught up",

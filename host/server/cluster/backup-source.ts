@@ -18,7 +18,7 @@ export interface BackupSourceOptions {
 
 /** The image of a snapshot. Its pieces may be read later, while the node continues to work, but not much later. */
 export interface Backup extends EntryPosition {
-  /** The store keeps its history until this is read to its end, or `return` is called. */
+  /** The snapshot's bytes. The store keeps its history until they are read to the end, or `return` is called. */
   readonly image: IdleLimit;
 }
 

@@ -32,13 +32,10 @@ import { RpcKind, type RpcResponse } from "../../transport/udp/rpc-format.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ClusterError, outcomeUnknown } from "./cluster-error.js";
 
-/**
- * How long a board may take for its status before it gets a request, in ms: a dead one must not use up the request's
- * whole time.
- */
+/** The time limit, in ms, for the status check before a board gets a request, so that a dead board fails fast. */
 const GREETING_MS = 600;
 const REMOVED_HINT = `GET ${MEMBERS_PATH} of another node tells, or a board's console`;
-/** ms between two checks of this node's log. */
+/** The interval between checks of this node's log, in ms. */
 const POLL_MS = 10;
 /** The responses of the firmware's store to a command that is in the log (firmware/kv/kv.h). */
 const Applied = { APPLIED: 0, REJECTED: 1, UNEQUAL: 2, OVER_LIMIT: 3, ABSENT: 4, UNKEPT: 5 } as const;
@@ -69,7 +66,7 @@ export interface BoardBody {
   readonly core: string;
 }
 
-/** The board does not respond. It has not received any request yet. */
+/** A board did not respond to the status check, so the request was never sent to it. */
 export class SilentBoardError extends RaftError {
   override readonly name = "SilentBoardError";
   readonly definite = true;
@@ -88,7 +85,7 @@ export interface BoardPlan {
   readonly storeBytes: number;
   /** The file with the key that encrypts datagrams. */
   readonly keyFile: string | undefined;
-  /** Whether members without the key are spoken to, unencrypted. */
+  /** Whether this node also talks, unencrypted, to members that do not have the key. */
   readonly unsealedToo: boolean;
 }
 
@@ -107,7 +104,7 @@ export interface BoardsOptions {
 export class Boards {
   readonly #options: BoardsOptions;
   readonly #runtime: ServerRuntime;
-  /** The latest leadership whose board has responded. */
+  /** The latest leader, with its term, that is a board and has responded to a status check. */
   #greeted = { leader: 0, term: 0 };
 
   constructor(options: BoardsOptions) {
@@ -246,7 +243,7 @@ function boardResultOf(result: KvResult): { code: number; index: number } {
   return { code: result.kind === "put" || result.kind === "get" ? Applied.APPLIED : Applied.REJECTED, index };
 }
 
-/** Whether it is still a member after the change, and not only until the joint configuration ends. */
+/** Whether a member remains after the change, and not only until the joint configuration ends. */
 function stays(member: MemberInfo): boolean {
   return (rolesOf(member) & (MemberRole.VOTER | MemberRole.LEARNER)) !== 0;
 }

@@ -25,7 +25,7 @@ export const raftStatusEntries = {
 const memberStatusSchema = v.object({
   ...raftStatusEntries,
   snapshotIndex: v.optional(count, 0),
-  /** Boards do not report it. */
+  /** The member's durable log index. Boards do not report it. */
   durable: v.optional(count),
   keys: v.optional(count, 0),
   quiet: v.optional(v.boolean(), false),
@@ -39,7 +39,7 @@ const memberStatusSchema = v.object({
 });
 export type MemberStatus = v.InferOutput<typeof memberStatusSchema>;
 
-/** Another node began to lead; with leader 0, no leader was known. */
+/** A change of leader. Leader 0 means that no leader was known. */
 const leaderChangeSchema = v.object({
   /** When this node noticed it, in ms since 1970. */
   at: count,
@@ -65,7 +65,7 @@ export const clusterSchema = v.object({
       problem: v.nullable(v.string()),
     }),
   ),
-  /** The latest first. */
+  /** The recent changes of leader, latest first. */
   leaders: v.pipe(v.array(leaderChangeSchema), v.readonly()),
 });
 export type ClusterBody = v.InferOutput<typeof clusterSchema>;

@@ -9,7 +9,7 @@ import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../..
 import { ACCESS_PATH, MEMBER_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
-/** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */
+/** The paths that a node may request before it knows the cluster's identity: when it joins, or missed the upgrade. */
 const OPEN_TO_UNIDENTIFIED = [VERSION_PATH, ACCESS_PATH, MEMBER_PATH, "/v1/status"];
 
 export interface OwnCluster extends ClusterIds {
@@ -42,7 +42,7 @@ export function expectOwnCluster(own: OwnCluster, request: CheckedRequest): void
   throw new HttpError(MISDIRECTED, "wrong cluster", `the node there ${problem}`, true, headers);
 }
 
-/** Once one side has an identity, a name is not enough. A member learns the identity within moments, and tries again. */
+/** The reason to refuse a request if only one side has a cluster identity. A member soon learns it, and retries. */
 function checkUnidentified(own: OwnCluster, named: ClusterIds, request: CheckedRequest): string | undefined {
   const { path } = request.target;
   if (own.identity === named.identity || path === VERSION_PATH) return undefined;

@@ -3,7 +3,7 @@
  * `api/etcd/errors.ts` map it for clients, and `error-codec.ts` carries it between nodes.
  */
 
-/** Nothing happened, and another attempt or another node may succeed. */
+/** The error codes that mean that nothing happened, and that another attempt or another node may succeed. */
 const UNAVAILABLE = [
   "no leader",
   "not leader",
@@ -14,7 +14,7 @@ const UNAVAILABLE = [
   "shutting down",
   "no state",
 ] as const;
-/** The cluster's present state does not allow the request. */
+/** The error codes that mean that the cluster's present state does not allow the request. */
 const CONFLICTS = [
   "change pending",
   "not caught up",
@@ -39,7 +39,7 @@ const OTHERS = [
   "internal error",
 ] as const;
 
-/** Nodes exchange these names, so they never change. */
+/** All codes of a {@link ClusterError}. Nodes exchange them, so they never change. */
 export const CLUSTER_ERROR_CODES = [...UNAVAILABLE, ...CONFLICTS, ...OTHERS] as const;
 export type ClusterErrorCode = (typeof CLUSTER_ERROR_CODES)[number];
 
@@ -62,7 +62,7 @@ export class ClusterError extends Error {
   }
 }
 
-/** A command has more bytes than a log entry has room for. */
+/** The error for a command that does not fit into a log entry. */
 export function commandTooLarge(command: string, limit: number): ClusterError {
   return new ClusterError("too large", `${command} is longer than the limit of ${limit} bytes`, true, limit);
 }
@@ -70,7 +70,7 @@ export function commandTooLarge(command: string, limit: number): ClusterError {
 const DOUBT = ". It may or may not have taken effect: ";
 
 /**
- * The request may have taken effect, or still may.
+ * The error for a request that may have taken effect, or still may.
  * @param reason may be the message of such an error, of this node or another one
  */
 export function outcomeUnknown(reason: string, hint: string): ClusterError {
@@ -80,5 +80,5 @@ export function outcomeUnknown(reason: string, hint: string): ClusterError {
 
 /** The hint for a write with an unknown outcome. */
 export const WRITE_HINT = "read the key before trying again";
-/** The same for a write with an idempotency key. */
+/** The hint for a write with an unknown outcome that has an idempotency key. */
 export const KEYED_HINT = "send it again with the same Idempotency-Key";

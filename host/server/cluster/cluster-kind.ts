@@ -20,15 +20,15 @@ export type MemberStatus =
   | { readonly status: null; readonly problem: string };
 
 export interface ClusterKindParts extends Omit<BoardsOptions, "rpc"> {
-  /** Undefined over TCP. */
+  /** The client for requests to boards. Undefined in a cluster of servers. */
   readonly rpc: BoardsOptions["rpc"] | undefined;
 }
 
 export interface ClusterKind {
   readonly transport: "tcp" | "udp";
-  /** Undefined over TCP. */
+  /** The settings of the UDP transport. Undefined in a cluster of servers, which uses TCP. */
   readonly datagrams: DatagramOptions | undefined;
-  /** The parts of the core's plan that this kind prescribes. */
+  /** The parts of the core's memory plan that this kind of cluster prescribes. */
   readonly capacity: Partial<Capacity>;
   readonly sessions: SessionLimits;
   /** The maximum size of the store in bytes, which the smallest member can hold; undefined for no limit. */
@@ -37,9 +37,9 @@ export interface ClusterKind {
   readonly routes: readonly Route[];
   /** @returns why the cluster lacks a feature; undefined if it has it */
   checkFeature(feature: Feature): string | undefined;
-  /** Call it once the node exists, before any of the following. */
+  /** Call this once the node exists, before any method that needs it. */
   start(parts: ClusterKindParts): void;
-  /** The way to have a leader without an HTTP address carry out a request; undefined if there can be no such leader. */
+  /** Wraps `act`, which sends a request to a leading board. Undefined in a cluster without boards. */
   viaBoard<Result>(
     act: (boards: Boards, remaining: number) => Promise<Result>,
   ): ((remaining: number) => Promise<Result>) | undefined;

@@ -3,7 +3,7 @@
 import type { IdentityStore } from "../../node/monitors/identity-monitor.js";
 import { type BoardIdentityStore, finalOrNone } from "../../transport/udp/identity.js";
 
-/** In a cluster with boards, `identity` is the final `boardIdentity`. */
+/** A node's durable record of its cluster's identity and version. With boards, `identity` is the `boardIdentity`. */
 export interface ClusterRecord extends IdentityStore, BoardIdentityStore {
   /** Makes older releases, which lack this cluster version, refuse the data directory. Durable when it resolves. */
   keepVersion(version: number): Promise<void>;

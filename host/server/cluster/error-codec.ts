@@ -14,7 +14,7 @@ import { CLUSTER_ERROR_CODES, ClusterError } from "./cluster-error.js";
 
 export const CLUSTER_ERROR_TYPE = "application/vnd.metalraft.cluster-error+json";
 
-/** A later release may have more codes. */
+/** The schema of an error code. An unknown code, from a later release, becomes "internal error". */
 const codeSchema = v.fallback(v.picklist(CLUSTER_ERROR_CODES), "internal error");
 const errorSchema = v.object({
   code: codeSchema,
@@ -24,7 +24,7 @@ const errorSchema = v.object({
 });
 const legacySchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
 
-/** The status and the header tell the leader router whether to try again, as they do in a relayed response. */
+/** Encodes an error for another node. The status and the headers tell its leader router whether to retry. */
 export function encodeError(
   { code, definite, limit, message }: ClusterError,
   status: number,
@@ -51,7 +51,7 @@ function decodeLegacy(json: unknown, { headers, status }: MemberResponse): Clust
   return fromHttp({ ...v.parse(legacySchema, json), headers, status });
 }
 
-/** An error of the HTTP layer, such as a denied login, for the node that has sent the request. */
+/** Converts an error of the HTTP layer, such as a denied login, for the node that sent the request. */
 export function fromHttp(
   http: Pick<HttpError, "definite" | "headers" | "message" | "status"> & { readonly error: string },
 ): ClusterError {

@@ -21,27 +21,24 @@ import { CLUSTER_ERROR_TYPE, decodeError } from "./error-codec.js";
 
 export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };
 
-/**
- * The client's name for one write, which is then applied once however often it is sent. Other services use this
- * header, too.
- */
+/** The header with the client's idempotency key: a write is applied once, however often it is sent. */
 export const IDEMPOTENCY_HEADER = "idempotency-key";
 /** The prefix of this service's own headers. */
 const OWN_HEADERS = "metalraft-";
 
-/** The other node must answer before this one gives up, because it knows more about the outcome. */
+/** How much earlier the other node's deadline is, in ms. It knows more about the outcome, so it must respond first. */
 const RESPONSE_MARGIN_MS = 100;
 
 export interface ForwarderOptions {
-  /** By default, a client over sockets. */
+  /** The HTTP client for other members. By default, one that uses sockets. */
   readonly client?: MemberClient | undefined;
-  /** For nodes that use TLS. */
+  /** The TLS credentials, if the nodes use TLS. */
   readonly credentials?: CredentialSource | undefined;
-  /** Follows the requests. */
+  /** Traces the forwarded requests. */
   readonly tracer?: Tracer | undefined;
   /** The cluster that every request names. A node of another one refuses the request. */
   readonly cluster?: () => ClusterIds;
-  /** Called when a node has refused a request for that reason. */
+  /** Called when a node has refused a request because it belongs to another cluster. */
   readonly onMisdirected?: () => void;
 }
 
@@ -52,7 +49,7 @@ export interface ForwardedRequest {
   readonly body: Uint8Array;
   /** The client's idempotency key, if it gave one. */
   readonly idempotencyKey: string | undefined;
-  /** See {@link BASE_HEADER}. */
+  /** The index of the configuration on which a change of members is based: see {@link BASE_HEADER}. */
   readonly base?: number | undefined;
   /** Whether this node reads the response itself, and so asks for typed errors. Otherwise it relays the response to its client. */
   readonly isCall?: boolean;
@@ -60,12 +57,12 @@ export interface ForwardedRequest {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** A request of this node itself to another one. */
+/** A GET request that this node itself sends to another one. */
 export function question(target: string): ForwardedRequest {
   return { method: "GET", target, body: NO_BYTES, idempotencyKey: undefined, isCall: true };
 }
 
-/** With only the headers to forward. */
+/** Another node's response, with only the headers that are passed on to the client. */
 export type ForwardedResponse = MemberResponse;
 export type Forwarding = MemberOutcome;
 
@@ -90,9 +87,9 @@ export class Forwarder {
   }
 
   /**
-   * Never rejects. `timeout` is in ms.
-   * @param caller whose request it is
-   * @param watch gets a function that ends the wait for a response; what it returns is called once that is over
+   * Sends a request to another node, with a `timeout` in ms. Never rejects.
+   * @param caller the client for which the request is sent
+   * @param watch gets a function that ends the wait early; the function that it returns is called when the wait ends
    */
   async send(
     to: SocketAddress,

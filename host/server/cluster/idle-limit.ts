@@ -3,11 +3,11 @@
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ClusterError } from "./cluster-error.js";
 
-/** A client that takes longer for one piece has stopped. */
+/** A client that takes longer than this for one piece of a backup counts as gone. */
 const MAX_IDLE_MINUTES = 5;
 const MINUTE_MS = 60_000;
 
-/** Passes pieces on while their reader keeps asking for them. Then it closes their source, for which the store keeps its history. */
+/** An iterator with an idle timeout. It closes its source then, so that the store need not keep its history. */
 export class IdleLimit implements IterableIterator<Uint8Array, undefined> {
   #pieces: Iterator<Uint8Array> | undefined;
   #idleMinutes = 0;

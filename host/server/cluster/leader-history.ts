@@ -11,7 +11,7 @@ export class LeaderHistory {
   /** @param timeOfDay in ms since 1970 */
   constructor(private readonly timeOfDay: () => number) {}
 
-  /** The latest first. */
+  /** The recent changes of leader, latest first. */
   get changes(): readonly LeaderChange[] {
     return this.#changes;
   }

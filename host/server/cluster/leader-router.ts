@@ -23,10 +23,10 @@ import { decodeError } from "./error-codec.js";
 import { DEFINITE_HEADER, type ForwardedRequest, type ForwardedResponse, type Forwarder } from "./forwarder.js";
 import { httpAddressOf } from "./served-node.js";
 
-/** The question to a node that shows which node must carry out the request. */
+/** The parts of a node that tell the leader router where a request must be carried out. */
 export type LedNode = Pick<RaftNode<unknown>, "configuration" | "status" | "isLeader">;
 
-/** ms to wait before the next attempt: doubles from the first to the second value. */
+/** The minimum and maximum pause before the next attempt, in ms. The pause doubles each time. */
 const BACKOFF_MIN_MS = 5;
 const BACKOFF_MAX_MS = 100;
 /**
@@ -35,25 +35,25 @@ const BACKOFF_MAX_MS = 100;
  */
 const MIN_ATTEMPT_MS = 200;
 /**
- * ms that a leader has to answer once another one leads. It usually says at once how its requests ended. If its link was cut, nothing
- * comes, and nothing says so.
+ * How long a former leader has to respond once another node leads, in ms. It usually reports the outcome of its
+ * requests at once. But if its link was cut, neither a response nor an error arrives.
  */
 const LAST_WORD_MS = 1000;
 
-/** The status of what cannot be done at present. */
+/** The HTTP status of a request that the cluster's present state does not allow. */
 const CONFLICT = 409;
 /** The status if the idempotency key belongs to another write. */
 const KEY_REUSED = 422;
 
 /** The origin of a request, and its deadline. */
 export interface Origin {
-  /** Id of the node that forwarded it; undefined if it came from a client. */
+  /** The id of the node that forwarded the request; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
   /** The deadline for the response, by the runtime's clock. */
   readonly deadline: number;
   /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
   readonly isGone: boolean;
-  /** The caller. A node that serves the request instead authorizes it. */
+  /** The caller, who is authorized by the node that carries out the request. */
   readonly caller?: Caller | undefined;
   /**
    * Checks the caller before each attempt on this node, which may have learned of users since it let the request in.
@@ -63,16 +63,16 @@ export interface Origin {
 }
 
 export interface Work<Result> {
-  /** Carries it out on this node, within `remaining` ms. An error that is not a RaftError is the request's error. */
+  /** Carries out the request on this node, within `remaining` ms. Any error but a RaftError is the request's error. */
   act(remaining: number): Promise<Result>;
-  /** Lets a leader without HTTP carry it out, within `remaining` ms; omitted if there cannot be one. */
+  /** Has a leader without HTTP carry out the request, within `remaining` ms. Omitted if no such leader can exist. */
   readonly ask?: ((remaining: number) => Promise<Result>) | undefined;
   /**
-   * Whether this node can do it without being leader. Checked before each attempt, because a node that joins learns
-   * this later.
+   * Whether this node can carry out the request without being leader. Checked before each attempt, because a node that
+   * joins learns this later.
    */
   isDoneHere(): boolean;
-  /** The effect of carrying it out twice: none, the same as once, or the same again. */
+  /** The effect of carrying out the request twice: none at all, that of doing it once, or a second effect. */
   readonly effect: "none" | "once" | "again";
   /** The hint for an unknown outcome. */
   readonly hint: string;
@@ -95,7 +95,7 @@ interface Retry {
   readonly kind: "retry";
   readonly error: ClusterErrorCode;
   readonly reason: string;
-  /** Whether it may have taken effect, or still may. */
+  /** Whether the attempt may have taken effect, or still may. */
   readonly uncertain: boolean;
 }
 
@@ -119,7 +119,7 @@ export class LeaderRouter {
     this.#runtime = runtime;
   }
 
-  /** For requests to a particular member. */
+  /** The forwarder, for requests to a particular member. */
   get forwarder(): Forwarder {
     return this.#options.forwarder;
   }
@@ -192,7 +192,7 @@ export class LeaderRouter {
     return isHere ? this.#act(work.act, work, remaining) : this.#forward(work, isCall, remaining);
   }
 
-  /** The outcome, if it is known in time. A proposal cannot be withdrawn. */
+  /** Carries out a request on this node, and waits for it until the deadline. A proposal cannot be withdrawn. */
   #act<Result>(
     act: Work<Result>["act"],
     { effect, origin }: Work<Result>,
@@ -245,7 +245,7 @@ export class LeaderRouter {
     return retry("unreachable leader", reason, outcome.kind === "unknown" && work.effect !== "none");
   }
 
-  /** Calls back when another node has led for a moment, unless the function that it returns is called before. */
+  /** Calls back once a successor of `leader` has led for a moment. Returns a function that cancels this. */
   #whenSucceeded(leader: number, callback: () => void): () => void {
     let cancel: (() => void) | undefined;
     const listener = () => {

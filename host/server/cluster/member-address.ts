@@ -25,20 +25,18 @@ export function formatMemberAddress({ http, raft }: MemberAddress): string {
   return http === undefined ? raft : `${raft}${SEPARATOR}${http}`;
 }
 
-/**
- * Accepts any text. If it does not have this form, it is the address of a transport, which may not be able to use it.
- */
+/** Splits a member's address into its Raft and HTTP parts. Any other text is taken as a Raft address, unchecked. */
 export function parseMemberAddress(text: string): MemberAddress {
   const at = text.indexOf(SEPARATOR);
   if (at < 0) return { raft: text, http: undefined };
   return { raft: text.slice(0, at), http: text.slice(at + SEPARATOR.length) };
 }
 
-/** The address of a member that has `address` in the configuration. */
+/** Maps the address that a member has in the configuration to the address at which it is reached now. */
 export type AddressResolver = (id: NodeId, address: string) => string;
 const AS_CONFIGURED: AddressResolver = (_, address) => address;
 
-/** The TCP transport of a node whose members have such addresses. */
+/** The TCP transport of a server. It takes addresses as the configuration has them, with their HTTP part. */
 export class MemberTransport extends TcpTransport {
   /** @param longest the longest message that all members take at present */
   constructor(

@@ -7,7 +7,7 @@ import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { parseMemberAddress } from "./member-address.js";
 
-/** For reads and writes. */
+/** The parts of a node that reads and writes need. */
 export type ServedNode<Result> = Pick<
   RaftNode<Result>,
   | "propose"
@@ -23,7 +23,7 @@ export type ServedNode<Result> = Pick<
   | "isCorrupt"
 >;
 
-/** For the administration. */
+/** The parts of a node that the administration needs. */
 export type AdministeredNode = Pick<
   RaftNode<unknown>,
   | "configuration"
@@ -47,7 +47,7 @@ export function httpAddressOf(node: ConfiguredNode, id: number): SocketAddress |
   return httpAddressIn(node.configuration().members.find((other) => other.id === id)?.address);
 }
 
-/** The same, in the address that a member has in the configuration. */
+/** The HTTP part of a member's address in the configuration; undefined if it is missing or unusable. */
 export function httpAddressIn(address: string | undefined): SocketAddress | undefined {
   const http = address === undefined ? undefined : parseMemberAddress(address).http;
   if (http === undefined) return undefined;

@@ -6,18 +6,18 @@ import type { AdminRequest } from "../../client/admin-client.js";
 import type { DesiredState, Step } from "./reconcile.js";
 
 const DONE: Step = { kind: "done" };
-/** Entries that a node which keeps up may lack at the moment of the check. */
+/** How many entries a member may be behind, and still count as caught up. */
 const CLOSE_ENTRIES = 10_000;
 
 /** A member as a command wants it. Omitted fields keep their values. */
 export type Wanted = Omit<NewMember, "priority" | "witness"> & Partial<Pick<NewMember, "priority" | "witness">>;
 
-/** All of these are members with the given properties. */
+/** The desired state in which all of `wanted` are members, with the given properties. */
 export function present(wanted: readonly Wanted[]): DesiredState {
   return (members) => firstOpen(wanted.map((member) => stepTowards(member, members)));
 }
 
-/** None of these is a member; with `force`, even if no majority of the other voters responds. */
+/** The desired state in which none of `ids` is a member. `force` removes them even without a responding majority. */
 export function absent(ids: readonly number[], force = false): DesiredState {
   return (found) => {
     const leaving = found.members.filter(({ id, role }) => ids.includes(id) && role !== "outgoing");
@@ -43,7 +43,7 @@ export function absent(ids: readonly number[], force = false): DesiredState {
   };
 }
 
-/** These members are voters. */
+/** The desired state in which these members are voters. */
 export function promoted(ids: readonly number[]): DesiredState {
   return (found) =>
     firstOpen(
@@ -91,9 +91,9 @@ export function replaced(old: number, wanted: Wanted): DesiredState {
 }
 
 /**
- * The old member left before the new one could replace it.
- * @param before the voters while it was there; undefined if it was gone from the beginning
- * @throws {UsageError} if another one may have taken it: the new one would be a voter too many
+ * Checks that a voter's place is still vacant, if the old member left before the new one could replace it.
+ * @param before the voters while the old member was there; undefined if it was gone from the beginning
+ * @throws {UsageError} if another node may have taken the place, so that the new one would be a voter too many
  */
 function expectVacancy(old: number, id: number, voters: readonly number[], before?: readonly number[]): void {
   const others = voters.filter((voter) => before?.includes(voter) === false);
@@ -152,7 +152,7 @@ function stepTowards(wanted: Wanted, found: MembersBody): Step {
   return ask(`promoting node ${id}`, { method: "PATCH", path: memberPath(id), body: { role: "voter" } });
 }
 
-/** The first thing to request; if there is none, the first to wait for; otherwise nothing is missing. */
+/** Picks the next step: the first request, or else the first wait, or else done. */
 function firstOpen(steps: readonly Step[]): Step {
   return steps.find(({ kind }) => kind === "ask") ?? steps.find(({ kind }) => kind === "wait") ?? DONE;
 }
@@ -161,7 +161,7 @@ function ask(what: string, request: AdminRequest): Step {
   return { kind: "ask", what, request };
 }
 
-/** All members that are kept, with this one as a voter. */
+/** The request that sets the members to those that `keep` accepts, with `voter` promoted. */
 function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter?: number): AdminRequest {
   const kept = found.members.filter((member) => keep(member) && member.role !== "outgoing");
   const members = kept.map(({ id }) => (id === voter ? { id, role: "voter" } : { id }));
@@ -186,12 +186,12 @@ function catchingUp(member: MemberBody, found: MembersBody): Step {
   return { kind: "wait", why: `node ${member.id} is catching up: it has ${member.match ?? 0} of ${max} entries` };
 }
 
-/** Whether it is known to have acknowledged nothing to this leader. */
+/** Whether a member is known to have acknowledged nothing to this leader. */
 function isSilent({ match }: MemberBody): boolean {
   return match === 0;
 }
 
-/** Whether the request is worthwhile; the leader decides. */
+/** Whether a member seems to have caught up, so that asking for its promotion is worthwhile. The leader decides. */
 function hasCaughtUp(member: MemberBody, found: MembersBody): boolean {
   if (isSilent(member)) return false;
   const matches = found.members.filter(({ role }) => role === "voter").map(({ match }) => match ?? 0);

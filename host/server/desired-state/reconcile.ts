@@ -16,15 +16,15 @@ import {
 } from "../../client/admin-client.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 
-/** ms between two checks: doubles from the first to the second. */
+/** The minimum and maximum pause between two checks, in ms. The pause doubles each time. */
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 500;
-/** ms until a message of which only the numbers have changed is news. */
+/** The time before a progress message is repeated with only its numbers changed, in ms. */
 const NEWS_MS = 10_000;
-/** ms after a request for which a wait that is usual then is not reported. */
+/** For this many ms after a request, the usual wait for its effect is not reported. */
 const QUIET_MS = 2000;
 
-/** Errors that may not apply later, or after another check. */
+/** The temporary errors, after which the loop checks the members and tries again. */
 const PASSING = [
   ...["change pending", "not ready", "transferring", "busy", "unknown node"],
   ...["no leader", "not leader", "unreachable leader", "shutting down", "outcome unknown"],
@@ -122,7 +122,7 @@ export class Retrier {
   }
 
   /**
-   * ms that are left.
+   * The time that is left, in ms.
    * @throws {UsageError} if there are no more than `min`.
    */
   remaining(min = 0): number {
@@ -134,7 +134,7 @@ export class Retrier {
     throw new UsageError(this.#begun === "" ? obstacle : `${sentence(obstacle)} ${next}`, "not done");
   }
 
-  /** Something is being requested, perhaps not for the first time. */
+  /** Reports that a change is being requested, unless it is a retry of the previous one. */
   begins(what: string): void {
     if (what === this.#begun) return;
     this.#begun = what;
@@ -148,12 +148,12 @@ export class Retrier {
     return this.#runtime.now() - this.#begunAt < QUIET_MS;
   }
 
-  /** An attempt failed. Resolves when it is time for another. */
+  /** Reports a failed attempt, and resolves when it is time for another. */
   async failed(obstacle: string): Promise<void> {
     await this.wait(obstacle, `${sentence(obstacle)} Trying again for up to ${this.timeout} s`);
   }
 
-  /** There is nothing to attempt yet. Resolves when it is time to look again. An empty `told` reports nothing. */
+  /** Reports a wait with the text `told`, unless that is empty, and resolves when it is time to check again. */
   async wait(obstacle: string, told = obstacle): Promise<void> {
     this.#obstacle = obstacle;
     if (told !== "") this.#tell(told, told.replace(/\d+/g, "0"));
@@ -161,7 +161,7 @@ export class Retrier {
     this.#pause = Math.min(2 * this.#pause, PAUSE_MAX_MS);
   }
 
-  /** Reports the same thing only once, and another one of its kind only after a while. */
+  /** Reports progress. A message is not repeated, and another one of its kind comes only after a while. */
   #tell(what: string, kind = what): void {
     const now = this.#runtime.now();
     const last = this.#told.get(kind);

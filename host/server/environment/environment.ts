@@ -37,19 +37,19 @@ export interface PeerNetworkOptions {
   readonly cluster: bigint;
   /** The cluster's identity as far as this node knows it. Connections check it with `checkCluster`. */
   readonly identity: () => bigint;
-  /** Undefined for a node that has no peers. */
+  /** The address for Raft; undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
   readonly credentials: Credentials | undefined;
-  /** For a cluster with boards; undefined over TCP. */
+  /** The settings of the UDP transport in a cluster with boards; undefined over TCP. */
   readonly datagrams: DatagramOptions | undefined;
-  /** Over UDP, the transport itself agrees on the identity. */
+  /** The options with which the UDP transport agrees on the cluster's identity by itself. */
   readonly boardIdentity: BoardIdentityOptions;
   /** The present address of a member that has `address` in the configuration. */
   readonly addressOf: (id: NodeId, address: string) => string;
   /** The longest message that all servers accept at present. */
   readonly maxMessageBytes: () => number;
   readonly onNotice: (notice: Notice) => void;
-  /** The key for datagrams was loaded again, or was refused. */
+  /** Called when the key for datagrams was reloaded, or the new key was refused. */
   readonly onKeyNotice: (message: string, isRefused: boolean) => void;
 }
 
@@ -57,7 +57,7 @@ export interface DatagramOptions {
   readonly maxMessageBytes: number;
   /** The file with the key that encrypts datagrams. */
   readonly keyFile: string | undefined;
-  /** Whether members without the key are spoken to, unencrypted. */
+  /** Whether this node also talks, unencrypted, to members that do not have the key. */
   readonly unsealedToo: boolean;
 }
 
@@ -68,7 +68,7 @@ export interface PeerNetwork {
   /** Calls the HTTP API of other members. */
   readonly memberClient: MemberClient;
   stats(): TransportStats;
-  /** See `RosterOptions.mayBeMute`. */
+  /** Whether a peer may be up and yet never respond to peer requests: a board, or an older release. */
   readonly mayBeMute?: (peer: NodeId) => boolean;
   /** The last measured round trip to a member, in ms. */
   readonly roundTrip?: (peer: NodeId) => number | undefined;

@@ -23,10 +23,10 @@ export interface MemberRequest {
   readonly method: string;
   /** Path and query. */
   readonly target: string;
-  /** With lower-case names. */
+  /** The headers, with lower-case names. */
   readonly headers: Readonly<Record<string, string | number>>;
   readonly body: Uint8Array;
-  /** ms after which the client gives up. */
+  /** The time limit of the request, in ms. */
   readonly timeout: number;
   readonly maxResponseBytes: number;
   /** Receives a function that gives up early. The function that it returns is called when the request has ended. */
@@ -141,8 +141,8 @@ function readResponse(response: IncomingMessage, maxBytes: number): Promise<Memb
 }
 
 /**
- * Drops the bytes that have not left this machine. On a cut link, the system would go on sending them after the
- * connection was closed, and the write would take effect long after its client got an error. TLS sockets cannot do it.
+ * Resets a connection, which drops its unsent bytes. On a cut link, the system would go on sending them after a normal
+ * close, and the write would take effect long after its client got an error. TLS sockets cannot be reset.
  */
 function recall(socket: Socket | null): void {
   if (socket !== null && !(socket instanceof TLSSocket)) socket.resetAndDestroy();

@@ -5,13 +5,13 @@ import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../cluster/member-address.js";
 
-/** Longest cluster name, because names are for people. */
+/** The maximum length of a cluster's name. */
 const MAX_NAME_LENGTH = 128;
 const HEX_CLUSTER = /^0x[0-9a-f]{1,16}$/i;
 
 export interface MemberSpec {
   readonly id: number;
-  /** Its address for Raft, host:port. */
+  /** The member's address for Raft, host:port. */
   readonly raft: string;
   /** The address of its API, host:port; undefined for a board, which has none. */
   readonly http: string | undefined;

@@ -18,7 +18,7 @@ const PAUSE_MS = 100;
 
 export class MovedMembers {
   readonly #now: ReadonlyMap<NodeId, string>;
-  /** The first address that the configuration had for each. */
+  /** The first address that the configuration had for each member. */
   readonly #before = new Map<NodeId, string>();
 
   constructor(

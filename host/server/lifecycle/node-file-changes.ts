@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { readCopies, readTextIfThere } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 
-/** Fields that a message names. */
+/** The maximum number of fields that a message names. */
 const MAX_NAMED = 4;
 
 export class NodeFileChanges {
@@ -14,7 +14,7 @@ export class NodeFileChanges {
   /** The fields that the copy lacks; undefined if the file is not JSON. */
   readonly #changed: readonly string[] | undefined;
 
-  /** Call it before the file is written. */
+  /** Reads node.json and its copy. Construct this before the file is written. */
   constructor(
     directory: string,
     private readonly fileSystem: FileSystem,
@@ -41,7 +41,7 @@ export class NodeFileChanges {
     );
   }
 
-  /** Call it after the file was written. Undefined if it still has all edits that were read. */
+  /** A message about edits of node.json that were just overwritten; undefined if none was lost. */
   describeLostEdits(): string | undefined {
     if (this.isFromCopy || !this.#changed?.length) return undefined;
     const present = this.#fieldsIn(this.#file) ?? [];
@@ -50,7 +50,7 @@ export class NodeFileChanges {
     return `${this.#file} was edited, and no longer says ${list(lost)}: flags take precedence over it, and unknown fields are dropped`;
   }
 
-  /** Undefined if the file is missing, unreadable, or not JSON. */
+  /** The fields of a JSON file; undefined if it is missing, unreadable, or not JSON. */
   #fieldsIn(file: string): string[] | undefined {
     try {
       return fieldsOf(JSON.parse(readTextIfThere(file, this.fileSystem) ?? ""), []);
@@ -60,7 +60,7 @@ export class NodeFileChanges {
   }
 }
 
-/** Each value with its path, such as `start.http = "host:8101"`. */
+/** Flattens JSON into one text for each value, with its path, such as `start.http = "host:8101"`. */
 function fieldsOf(value: unknown, path: readonly string[]): string[] {
   if (typeof value !== "object" || value === null) return [`${path.join(".")} = ${JSON.stringify(value)}`];
   return Object.entries(value).flatMap(([key, inner]) => (key === "crc32c" ? [] : fieldsOf(inner, [...path, key])));

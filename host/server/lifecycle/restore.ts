@@ -16,19 +16,19 @@ export interface RestoreTarget {
   readonly members: readonly MemberSpec[];
   /** Leaves revisions and history as they are in the backup. */
   readonly keepRevisions?: boolean | undefined;
-  /** The node's files, if it is to use TLS. */
+  /** The node's certificate files, if it is to use TLS. */
   readonly tls?: NodeStart["tls"];
 }
 
 export interface Restored extends SnapshotInfo {
   /** Whether users have to log in. */
   readonly hasUsers: boolean;
-  /** Undefined for a backup of the first release, which has no revisions. */
+  /** The store's revision. Undefined for a backup of the first release, which has no revisions. */
   readonly revision: number | undefined;
 }
 
 /**
- * Until this has resolved, the directory is marked as unfinished, and no node starts in it.
+ * Fills a data directory from a backup. Until this resolves, it is marked as unfinished, and no node starts in it.
  * @param own the member that this node is
  * @throws {StorageError} if the disk fails
  */

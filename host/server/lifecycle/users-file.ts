@@ -16,7 +16,7 @@ export class UsersFile implements UsersMemory {
   #hasUsers: boolean;
   #writing = Promise.resolve();
 
-  /** @param onError the file could not be written or removed */
+  /** @param onError called if the file could not be written or removed */
   constructor(
     directory: string,
     private readonly fileSystem: FileSystem,

@@ -18,20 +18,20 @@ export interface Caller {
   /** "Basic ..." or "Bearer ...", or a token alone, as clients of etcd send it. */
   readonly authorization?: string | undefined;
   readonly certified?: Certified | undefined;
-  /** Where they come from. */
+  /** The client's IP address. */
   readonly address?: string | undefined;
-  /** The address of the connection, if `address` is only the word of a forwarding node without a certificate. */
+  /** The connection's address, if `address` is only claimed by a forwarding node that has no certificate. */
   readonly via?: string | undefined;
 }
 
-/** This program itself: it may do everything. */
+/** The caller that stands for this program itself. It may do everything. */
 export const THIS_NODE: Caller = { certified: { kind: "node" } };
 
 /** Marks a forwarded request, with the id of the node that forwards it: such a request is not forwarded again. */
 export const FORWARDED_HEADER = "metalraft-forwarded";
-/** For whom a node passes a request on that came with a certificate: "node", or "user:" and the name, percent-encoded. */
+/** The header with a forwarded request's certified caller: "node", or "user:" and the percent-encoded name. */
 export const CALLER_HEADER = "metalraft-caller";
-/** The address of the client whose request a node forwards, so that its wrong passwords count against it alone. */
+/** The header with a forwarded request's client address, so that wrong passwords count against that client. */
 const CLIENT_HEADER = "metalraft-client";
 /** An IP address, as a socket gives it. */
 const ADDRESS = /^[\w.:%-]{2,64}$/;
@@ -62,7 +62,7 @@ export function callerOf(
   };
 }
 
-/** Whether another node passes a request on. Without TLS, anyone can say so. */
+/** Whether a request was forwarded by another node. Without TLS, any client can claim that. */
 export function isFromNode(socket: Socket | undefined, headers: IncomingHttpHeaders): boolean {
   if (headers[FORWARDED_HEADER] === undefined) return false;
   const isSecure = socket !== undefined && "encrypted" in socket;

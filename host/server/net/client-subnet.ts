@@ -6,7 +6,7 @@ import { LRUCache } from "#included/lru-cache";
 export const MAX_ADDRESSES = 10_000;
 const GROUPS = 4;
 
-/** Every request asks for one, and most come from a few addresses. */
+/** A cache of subnets by address. Every request needs one, and most come from a few addresses. */
 const known = new LRUCache<string, string>({ max: MAX_ADDRESSES });
 
 export function subnetOf(address = "unknown"): string {
@@ -30,7 +30,6 @@ function find(address: string): string {
   return `${groups.slice(0, GROUPS).join(":")}::/64`;
 }
 
-/** Whether it is an address of this machine alone. */
 export function isLoopback(address = ""): boolean {
   return /^(::ffff:)?127\.|^::1$/i.test(address);
 }

@@ -11,9 +11,9 @@ import { isLoopback, subnetOf } from "./client-subnet.js";
 
 /** The maximum number of slots, whatever the process may open: a connection costs memory, too. */
 const MAX_SLOTS = 8192;
-/** Reserved for files, for the peers of Raft and for requests forwarded to a leader (forwarder.ts). */
+/** The descriptors reserved for files, Raft peers, and requests forwarded to a leader (forwarder.ts). */
 const RESERVED_DESCRIPTORS = 400;
-/** The assumed limit of a process, if the system does not say it. */
+/** The descriptor limit that is assumed if the system does not report one. */
 const USUAL_DESCRIPTORS = 1024;
 const LIMITS_FILE = "/proc/self/limits";
 
@@ -44,7 +44,7 @@ export function descriptorLimit(platform = process.platform): number {
   }
 }
 
-/** The protocol's side of a connection. */
+/** The state of a connection as its protocol's server sees it. */
 interface Use {
   /** Whether no request is in flight. */
   readonly isIdle: boolean;
@@ -52,12 +52,12 @@ interface Use {
 
 /** A connection that has a slot. */
 interface Slot {
-  /** The address that it came from: a closed connection no longer tells it. */
+  /** The address that the connection came from, which a closed socket no longer reports. */
   readonly address: string;
-  /** Undefined until something is received. */
+  /** The protocol's state of the connection. Undefined until something is received. */
   use: Use | undefined;
   hasGrpc: boolean;
-  /** When it was last used, as a number that rises with every use of any connection. */
+  /** When the connection was last used, as a number that rises with every use of any connection. */
   used: number;
 }
 
@@ -67,8 +67,7 @@ interface Slot {
 const ADDRESS_SHARE = 0.5;
 
 export class ConnectionLimiter {
-  /** Changes only when connections come and go. A map that changes with every request would keep finished requests in
-   * memory for a long time. */
+  /** The slot of each connection. It is not updated per request, which would keep finished requests in memory. */
   readonly #slots = new Map<Socket, Slot>();
   /** The number of connections from each address. */
   readonly #taken = new Map<string, number>();
@@ -93,13 +92,13 @@ export class ConnectionLimiter {
     return true;
   }
 
-  /** A request came over it. */
+  /** Marks a connection as just used. */
   touch(socket: Socket): void {
     const slot = this.#slots.get(socket);
     if (slot !== undefined) slot.used = ++this.#used;
   }
 
-  /** It continues as another socket, which will close it. */
+  /** Moves a connection's slot to the socket that wraps it, and that will close it. */
   replace(socket: Socket, other: Socket): void {
     const slot = this.#slots.get(socket);
     if (slot === undefined) return;
@@ -107,15 +106,15 @@ export class ConnectionLimiter {
     this.#enter(other, slot.address);
   }
 
-  /** Its protocol is known. */
+  /** Attaches the protocol's state to a connection, once its protocol is known. */
   attach(socket: Socket, connection: Use): void {
     const slot = this.#slots.get(socket);
     if (slot !== undefined) slot.use = connection;
   }
 
   /**
-   * It uses gRPC.
-   * @returns false if too many do
+   * Marks a connection as one that uses gRPC.
+   * @returns false if too many connections do
    */
   admitGrpc(socket: Socket): boolean {
     if (this.#grpc >= this.most * GRPC_SHARE) return false;
@@ -127,7 +126,7 @@ export class ConnectionLimiter {
   }
 
   /**
-   * It carries a stream that may last for ever.
+   * Counts a stream on a connection. Such a stream may last for ever.
    * @returns a function to call when the stream has ended; undefined if too many connections carry streams
    */
   admitStream(socket: Socket): (() => void) | undefined {

@@ -22,8 +22,8 @@ import { type Protocol, sniff } from "./sniff.js";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "./timeouts.js";
 
 /**
- * ms without a word after which the system asks whether the client's machine is still there, ten times in ten seconds. Watches are silent
- * for long, and a machine without power closes nothing. The line may be interrupted for as long.
+ * The idle time before TCP keep-alive probes start (ten in ten seconds), in ms. Watches are silent for long, and a
+ * machine without power closes nothing. A connection survives a network outage of this length.
  */
 const SILENT_LINE_MS = 120_000;
 /** How long a client that has just connected may stay silent when the port closes, in ms. */
@@ -42,23 +42,23 @@ export interface ClientListenerOptions {
   /** Handles gRPC calls. Without it, they are requests like all others. */
   readonly onCall?: CallHandler | undefined;
   /**
-   * Whether a client is let in that speaks HTTP/2 without TLS, which are those of gRPC. With TLS, probes speak it, too, and must not take a
-   * node for dead that is starting.
+   * Whether to let in a client that speaks HTTP/2 without TLS, as only gRPC clients do. With TLS, probes speak HTTP/2
+   * too, and must not take a starting node for dead.
    */
   readonly admits?: (() => true | Promise<boolean>) | undefined;
-  /** Omit it for no TLS; then every client is served. */
+  /** The TLS settings. Without them, every client is served. */
   readonly security?: ClientSecurity | undefined;
-  /** The listening socket failed. */
+  /** Called when the listening socket fails. */
   readonly onError: (error: unknown) => void;
   readonly limiter?: ConnectionLimiter;
   /** The maximum number of unfinished TLS handshakes; 256 by default. */
   readonly maxHandshakes?: number;
-  /** Limits the requests that one address may make, without calls of gRPC and health checks; no limit by default. */
+  /** Limits the rate of requests from each address, except gRPC calls and health checks. No limit by default. */
   readonly rates?: RateLimiter | undefined;
-  /** A request was refused here: because of the client's rate, or its certificate. */
+  /** Called when the listener refuses a request because of the client's rate or certificate. */
   readonly onRefused?: (reason: HttpErrorName) => void;
   readonly timeouts?: Partial<Timeouts>;
-  /** The total for all that is held for clients. */
+  /** The memory budget that all clients share. */
   readonly budget?: MemoryBudget | undefined;
 }
 
@@ -117,7 +117,7 @@ export class ClientListener {
     });
   }
 
-  /** The port and its connections no longer keep the process alive. */
+  /** Lets the process exit although the port and its connections are open. */
   unref(): void {
     this.#server.unref();
     this.#limiter.unref();
@@ -179,7 +179,7 @@ export class ClientListener {
     admitted.then(decided).catch(this.#options.onError);
   }
 
-  /** A handshake costs this side as much as the other one: who begins more than they end loses the oldest. */
+  /** Starts a TLS handshake. Handshakes are costly, so the oldest unfinished one is dropped at the limit. */
   #shakeHands(acceptor: Acceptor, socket: Socket): void {
     const [oldest] = this.#handshakes;
     if (this.#handshakes.size >= (this.#options.maxHandshakes ?? MAX_HANDSHAKES)) oldest?.destroy();
@@ -211,7 +211,7 @@ export class ClientListener {
     else this.#limiter.attach(socket, (protocol === "http/2" ? this.#http2 : this.#http1).accept(socket));
   }
 
-  /** Untrusted clients have no calls: theirs are refused like all their requests. */
+  /** The gRPC handler for a connection. An untrusted client gets none, so its calls are refused like its requests. */
   #callsOf(socket: Socket): CallHandler | undefined {
     const { onCall, security } = this.#options;
     if (onCall === undefined || !isTrusted(security, socket)) return undefined;
@@ -221,7 +221,7 @@ export class ClientListener {
   }
 }
 
-/** A balancer asks from the address from which it passes on everybody's requests: it would take a busy node for a dead one. */
+/** The error for a request over the rate limit. Health checks are exempt, or a balancer would drop a busy node. */
 function tooMany(rates: RateLimiter | undefined, request: HttpRequest): HttpError | undefined {
   if (rates === undefined || rates.admits(request.socket, request.headers) || isHealthCheck(request)) return undefined;
   const message = `more than ${rates.rate} requests a second come from your address: try again in a moment`;

@@ -6,7 +6,7 @@ import { LRUCache } from "#included/lru-cache";
 import { isFromNode } from "./caller.js";
 import { isLoopback, MAX_ADDRESSES, subnetOf } from "./client-subnet.js";
 
-/** Requests a second from one address. A client needs several connections to get there. */
+/** The default limit of requests a second from one address. A client needs several connections to reach it. */
 export const DEFAULT_CLIENT_RATE = 10_000;
 /** An address may make the requests of this many seconds at once. */
 const BURST_S = 2;
@@ -14,7 +14,7 @@ const BURST_S = 2;
 /** The tokens that an address has left. */
 interface Allowance {
   readonly requests: number;
-  /** In ms. */
+  /** When the tokens were last counted, in ms. */
   readonly at: number;
 }
 

@@ -14,9 +14,9 @@ export interface ClientSecurity {
   readonly anonymous: boolean;
 }
 
-/** Open to all clients: health checks have no certificate. */
+/** The paths that need no client certificate, because health checks have none. */
 const OPEN_PATHS = ["/healthz", "/livez", "/readyz"];
-/** A fatal alert: no handshake is possible here (RFC 8446, 6). */
+/** A fatal TLS alert that says that no handshake is possible here (RFC 8446, 6). */
 const NO_TLS_HERE = Buffer.of(21, 3, 3, 0, 2, 2, 40);
 const TLS_ONLY = "this port speaks TLS only: use https, and with metalraft --certs or --ca";
 

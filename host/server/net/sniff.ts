@@ -12,7 +12,7 @@ const PREFACE = Buffer.from("PRI ");
 /** The type of a TLS record that contains a handshake. */
 const TLS_HANDSHAKE = 22;
 
-/** Undefined while both versions of HTTP are still possible. */
+/** The protocol that a connection's first bytes show; undefined while both versions of HTTP are still possible. */
 export function protocolOf(first: Uint8Array): Protocol | undefined {
   if (first[0] === TLS_HANDSHAKE) return "tls";
   const known = Math.min(first.length, PREFACE.length);

@@ -1,11 +1,11 @@
 /** The time limits of the port for clients, in ms. */
 
 export interface Timeouts {
-  /** For the first bytes, for a TLS handshake, and for the header of a request or the settings of HTTP/2. */
+  /** The limit for the first bytes, for a TLS handshake, and for a request's header or the settings of HTTP/2. */
   readonly headers: number;
-  /** For receiving a whole request. */
+  /** The limit for receiving a whole request. */
   readonly request: number;
-  /** After which an unused connection is closed. Another node's forwarder closes it earlier. */
+  /** The time after which an unused connection is closed. Another node's forwarder closes it earlier. */
   readonly idle: number;
 }
 

@@ -11,16 +11,16 @@ import type { SocketAddress } from "../../transport/address.js";
 export interface Tracer {
   readonly stats: TracerStats;
   /**
-   * A request has arrived that is no call of gRPC.
+   * Starts the span of an HTTP request that is not a gRPC call.
    * @param route the path of its route, without anything that a client chooses
    */
   http(request: HttpRequest, route: string): ServedSpan | undefined;
   /**
-   * A call has arrived over gRPC.
+   * Starts the span of a gRPC call.
    * @param method "/package.Service/Method"
    */
   rpc(method: string, headers: IncomingHttpHeaders): ServedSpan | undefined;
-  /** This node sends the request that it serves on to another node. */
+  /** Starts the span of forwarding the current request to another node. */
   forward(scheme: "http" | "https", to: SocketAddress, method: string, target: string): ForwardedSpan | undefined;
 }
 
@@ -31,23 +31,23 @@ export interface TracerStats {
   readonly dropped: number;
 }
 
-/** A request that this node serves. */
+/** The span of a request that this node serves. */
 export interface ServedSpan {
-  /** All work of `serve` until its promise is settled belongs to this request. */
+  /** Runs `serve`, and attributes all its work to this request until its promise settles. */
   run<T>(serve: () => Promise<T>): Promise<T>;
-  /** The request has been answered, with this HTTP status or gRPC code. */
+  /** Ends the span with the response's HTTP status or gRPC code. */
   end(status: number): void;
 }
 
-/** A request that another node serves on behalf of this one. */
+/** The span of a request that this node has forwarded to another one. */
 export interface ForwardedSpan {
-  /** Tell the other node which trace the request belongs to. */
+  /** The headers that tell the other node which trace the request belongs to. */
   readonly headers: Readonly<Record<string, string>>;
-  /** It was answered with this HTTP status, or not answered for this reason. */
+  /** Ends the span with the response's HTTP status, or with the reason why there was no response. */
   end(outcome: number | string): void;
 }
 
-/** The ms that a message to a member and its response take on the line, as last measured; undefined if nobody knows. */
+/** Returns the last measured network round trip to a member, in ms; undefined if there is none. */
 export type RoundTrip = (member: NodeId) => number | undefined;
 
 /** The parts of a node that a request can change, other than its store. */
@@ -56,14 +56,14 @@ export type Change = "members" | "leader" | "snapshot";
 /** Traces requests, and writes through the log. */
 export interface NodeTracing {
   readonly tracer: Tracer;
-  /** Trace of the request that is being served right here. */
+  /** The trace id of the request in whose context the caller runs. */
   readonly traceId: string | undefined;
-  /** Trace of the request that is making such a change on this node at the moment. */
+  /** The trace id of the request that is making such a change on this node at the moment. */
   traceOf(change: Change): string | undefined;
-  /** A node whose writes are followed. */
+  /** Creates a Raft node whose writes are traced. */
   node(options: RaftNodeOptions<KvResult>, roundTrip: RoundTrip): RaftNode<KvResult>;
-  /** A sync of its log took so many ms. */
+  /** Records how many ms a sync of the log took. */
   synced(duration: number): void;
-  /** Sends what is left, if that is possible at once. */
+  /** Sends the remaining spans, if that is possible at once. */
   close(): Promise<void>;
 }

@@ -14,21 +14,21 @@ import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
 import type { TracerStats } from "../net/tracer.js";
 
-/** The sources of the numbers. */
+/** The parts of a node from which its metrics are read. */
 export interface MetricSources {
   status(): NodeStatus;
   health(): NodeHealth;
   /** The identity of the cluster, as far as the node knows it. */
   readonly identity?: (() => bigint) | undefined;
-  /** Replicas also compare the outcomes of their commands. */
+  /** Whether the outcomes of commands differ between members. Only replicas compare them. */
   seesDifference?(): boolean;
   transport(): Partial<TransportStats>;
   storage(): WalStats;
   /** The leader's view of each follower's progress. */
   report(): Pick<NodeReport, "members">;
-  /** Only the key-value server has one. */
+  /** The store's statistics. Only the key-value server has them. */
   store?(): StoreStats;
-  /** Undefined if no traces are sent. */
+  /** The counts of exported and dropped spans. Undefined if no traces are sent. */
   readonly traces?: (() => TracerStats) | undefined;
   /** The directory on the disk to report on; undefined for a node without one. */
   readonly directory: string | undefined;
@@ -44,7 +44,7 @@ export interface StoreStats {
   readonly watchers: number;
 }
 
-/** From a read in memory to a request that waits for an election; in seconds. */
+/** The buckets for request durations in seconds, from a read in memory to a wait for an election. */
 export const DURATION_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
 const RAFT_GAUGES = {
@@ -201,17 +201,16 @@ export class Metrics {
     return this.registry.contentType;
   }
 
-  /** All metrics as text. */
   async text(): Promise<string> {
     return (await this.registry.metrics()).replace(MISNAMED_GAUGES, "$1 untyped");
   }
 
-  /** A request has been answered; `route` is one of a few names, never a key. */
+  /** Records the duration of a request. `route` is one of a few names, never a key. */
   observeRequest(method: string, route: string, status: number, seconds: number): void {
     this.#requests.observe({ method, route, status }, seconds);
   }
 
-  /** Another node leads, or the same one in a new term; 0 for none. */
+  /** Counts a change of leader, or a new term of the same leader. Leader 0, for none, is not counted. */
   leaderChanged(leader: number, term: number): void {
     // A term has one leader at most.
     if (leader === 0 || term === this.#ledTerm) return;
@@ -223,7 +222,7 @@ export class Metrics {
     this.#errors.inc({ reason });
   }
 
-  /** The log was synced in this many ms. */
+  /** Records how many ms a sync of the log took. */
   observeSync(duration: number): void {
     this.#syncs.observe(duration / 1000);
   }
@@ -282,7 +281,7 @@ export class Metrics {
   }
 }
 
-/** Only a leader knows this. */
+/** Registers the gauges about followers, which have values only on the leader. */
 function followers(registers: Registry[], sources: Pick<MetricSources, "report" | "status">): void {
   new Gauge({
     name: "metalraft_raft_follower_silence_seconds",

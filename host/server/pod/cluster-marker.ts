@@ -7,7 +7,7 @@
 
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 
-/** Neither method rejects. */
+/** The storage of the cluster marker, outside the pods' volumes. Neither method rejects. */
 export interface MarkerStore {
   /** The text: "" if there is none, undefined while the store does not respond. */
   read(): Promise<string | undefined>;

@@ -21,7 +21,7 @@ const id = v.pipe(
   v.regex(/^0x[0-9a-f]{16}$/),
   v.transform((text) => BigInt(text)),
 );
-/** Earlier releases have no identity, and do not say whether the node runs: it may still be reading its log. */
+/** The schema of a pod's status. Earlier releases report no identity, nor whether they are still reading the log. */
 const statusSchema = v.object({
   id: v.optional(v.number()),
   cluster: id,
@@ -39,7 +39,7 @@ export interface PodStatus extends v.InferOutput<typeof statusSchema> {
 /** The cluster as a pod's node knows it. */
 export interface OwnView {
   readonly identity: bigint;
-  /** The members in its log; none before it is added, or before the log is read. */
+  /** The members in the node's log; none before the node is added, or before the log is read. */
   readonly members: readonly { readonly id: number }[];
 }
 
@@ -60,7 +60,7 @@ export class Discovery {
     return (await this.census(pods, timeout)).statuses;
   }
 
-  /** The same, and the pods whose nodes keep their status to themselves, as one does that has restarted without a majority. */
+  /** Like {@link survey}, and also lists the pods that refuse their status, as after a restart without a majority. */
   async census(pods: readonly SocketAddress[], timeout = STATUS_MS) {
     const { cluster, set } = this.options;
     const request = { method: "GET", path: "/v1/status" } as const;
@@ -80,7 +80,7 @@ export class Discovery {
     return { statuses, refusing: replies.flatMap(({ address, reply }) => (reply.kind === "refused" ? [address] : [])) };
   }
 
-  /** The pods of the node's own cluster. A new node takes the only cluster there is, or the only one that counts on its pod. */
+  /** The pods of the node's own cluster. A new node takes the only cluster, or the only one that lists its pod. */
   ownPods(own: OwnView, statuses: readonly PodStatus[]): PodStatus[] {
     const members = statuses.filter((status) => status.members.length > 0);
     if (own.identity !== NO_IDENTITY || own.members.length > 0) return members.filter((one) => isSameCluster(own, one));
@@ -128,7 +128,7 @@ export function nameOf({ host, port }: SocketAddress): string {
 }
 
 /**
- * A request that names no identity is served by any cluster, and an address may lead elsewhere since the survey.
+ * Checks that a list of members comes from the pod's own cluster: an address may lead elsewhere since the survey.
  * @param views of the pod's own node, and of the pods that have shown the same cluster
  * @throws {UsageError} if this list of members is another cluster's
  */
@@ -141,7 +141,7 @@ export function expectSameCluster(
     throw new UsageError("another cluster has listed its members");
 }
 
-/** Until both have an identity, a common member is the proof: pods draw their ids at random. */
+/** Whether two nodes belong to one cluster. Until both have an identity, a common member proves it: ids are random. */
 function isSameCluster(one: OwnView, other: OwnView): boolean {
   if (one.identity !== NO_IDENTITY && other.identity !== NO_IDENTITY) return one.identity === other.identity;
   return one.members.some((member) => other.members.some((theirs) => theirs.id === member.id));

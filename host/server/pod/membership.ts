@@ -37,12 +37,12 @@ const POLL_MS = 1000;
 const SETTLED_POLL_MS = 10_000;
 /** Seconds for one round's changes. A new member may have much to receive: the next round continues. */
 const ROUND_S = 10;
-/** The same before a stop, and the ms between two of those rounds. */
+/** The time limit for a round of changes before a stop, in seconds, and the pause between such rounds, in ms. */
 const STOP_ROUND_S = 3;
 const STOP_POLL_MS = 200;
 /** ms after which a pod stops although surplus members remain, unless the cluster would lose its majority. */
 const STOP_MS = 30_000;
-/** ms for which a pod stays after that, so that the surplus pods can learn of their removal from it. */
+/** How long a stopping pod stays after removing the surplus pods, so that they can learn of it, in ms. */
 const LINGER_MS = 10_000;
 /** How often Kubernetes is asked before a stop. Without a response, a pod cannot know that it is scaled away. */
 const STOP_QUESTIONS = 3;
@@ -69,7 +69,7 @@ export interface PodMembershipOptions extends DiscoveryOptions, ScalingOptions {
   /** The address of this pod's API, and those of the other pods at its start. */
   readonly self: SocketAddress;
   readonly join: readonly SocketAddress[];
-  /** How many pods there are to be; undefined while Kubernetes does not say. */
+  /** Asks Kubernetes for the desired number of pods; undefined without a response. */
   readonly replicas: () => Promise<number | undefined>;
   readonly runtime: ServerRuntime;
   readonly log: Logger;
@@ -200,7 +200,10 @@ export class PodMembership {
     await this.#reconcile(statuses, absent(surplus), ROUND_S, this.#end.signal);
   }
 
-  /** Surplus pods that were killed before their removal still count towards the majority, and may have the only copies of entries. */
+  /**
+   * Brings back surplus pods that were killed before their removal. They still count towards the majority, and may have
+   * the only copies of entries.
+   */
   async #recallSurplus(statuses: readonly PodStatus[]): Promise<void> {
     const { log, runtime, server } = this.#options;
     // A pod that lags may not know that the others have completed the removal.
@@ -260,7 +263,7 @@ export class PodMembership {
     this.#fail();
   }
 
-  /** The node is a voter. Once it has caught up, the pod needs nothing of the nodes that its cluster removed. */
+  /** Deletes the data of the pod's former nodes, once the present node is a voter and has caught up. */
   async #settle(): Promise<void> {
     const { log, server, volume } = this.#options;
     if (this.#isSettled || !server.store.isReady) return;

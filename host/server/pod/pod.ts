@@ -34,7 +34,7 @@ export interface PodOptions extends DiscoveryOptions, ScalingOptions {
   readonly volume: PodVolume;
   /** The address at which the pod reaches its own API. */
   readonly self: SocketAddress;
-  /** Asks Kubernetes how many pods there are to be, within so many ms. Undefined if it does not say. Never rejects. */
+  /** Asks Kubernetes for the desired number of pods, within `timeout` ms. Undefined on failure; never rejects. */
   readonly replicas: (timeout?: number) => Promise<number | undefined>;
   /** The number of pods to start with if Kubernetes does not say. */
   readonly defaultReplicas?: number | undefined;
@@ -100,7 +100,7 @@ export class Pod {
     return wanted === undefined && others.length > 0 ? others : set.others(wanted ?? 0);
   }
 
-  /** Whether the node's own cluster goes on without it. Without an identity, that shows only once the node has read its log. */
+  /** Whether the stored node's cluster has removed it. Without an identity, that shows only after its start. */
   async #wasRemoved({ id, identity }: StoredNode, others: readonly SocketAddress[]): Promise<boolean> {
     if (identity === NO_IDENTITY) return false;
     const own = { identity, members: [] };
@@ -190,7 +190,10 @@ export class Pod {
     );
   }
 
-  /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond, but none may refuse. */
+  /**
+   * Decides whether the first pod joins, waits or bootstraps. Pods that are being scaled away may hold the only data,
+   * so all possible pods are asked. Only the wanted ones must respond, but none may refuse.
+   */
   async #planOfFirstPod(
     wanted: readonly SocketAddress[],
   ): Promise<{ readonly join: readonly SocketAddress[] } | Unanswered | { readonly found: true }> {

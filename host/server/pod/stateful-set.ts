@@ -6,9 +6,9 @@ import { formatAddress, parseAddress, type SocketAddress } from "../../transport
 import type { MemberSpec } from "../lifecycle/cluster-spec.js";
 
 const POD_NAME = /^(.+)-(\d{1,5})$/;
-/** Stands for the number of a pod in what names all of them. */
+/** The placeholder for a pod's ordinal in the pattern of host names. */
 export const NUMBER = "{n}";
-/** Pods with a lower number lead rather, and are replaced later by a rolling update: so leadership moves seldom. */
+/** The election priority of pod 0. A rolling update replaces low ordinals last, so leadership seldom moves. */
 const HIGHEST_PRIORITY = 100;
 
 export interface StatefulSetOptions {
@@ -28,7 +28,7 @@ export interface PodAddress {
 
 export class StatefulSet {
   readonly name: string;
-  /** The number of this pod. */
+  /** This pod's ordinal in the StatefulSet. */
   readonly ordinal: number;
   readonly #options: StatefulSetOptions;
 
@@ -59,7 +59,7 @@ export class StatefulSet {
     return { raft: formatAddress(own, raftPort), http: formatAddress(own, httpPort) };
   }
 
-  /** Which pod a member is; undefined if it is none of this StatefulSet. */
+  /** The ordinal of the pod with this Raft address; undefined if it is no pod of this StatefulSet. */
   ordinalOf(raft: string): number | undefined {
     const [before = "", after = ""] = this.#options.host.split(NUMBER);
     const host = raft.slice(0, raft.lastIndexOf(":"));
@@ -74,7 +74,7 @@ export class StatefulSet {
     return { id, ...this.addressOf(this.ordinal), witness: false, priority };
   }
 
-  /** Where the other ones of so many pods serve HTTP. A pod that runs is wanted, even if there are to be fewer by now. */
+  /** The HTTP addresses of the other pods. A `replicas` that excludes this pod is raised to include it. */
   others(replicas: number): SocketAddress[] {
     const ordinals = Array.from({ length: Math.max(replicas, this.ordinal + 1) }, (_, ordinal) => ordinal);
     return ordinals.filter((one) => one !== this.ordinal).map((one) => parseAddress(this.addressOf(one).http));
@@ -85,7 +85,7 @@ export class StatefulSet {
     return replicas > 0 && ordinal >= replicas;
   }
 
-  /** The same for the member with this Raft address. Members that are no pods never are. */
+  /** Whether the member with this Raft address is a pod that has to leave the cluster for good. */
   hasSurplus(raft: string, replicas: number): boolean {
     return this.isSurplus(this.ordinalOf(raft) ?? -1, replicas);
   }

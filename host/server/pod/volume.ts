@@ -25,7 +25,7 @@ import { replaceFile } from "../../storage/fs/replace-file.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 
-/** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
+/** The lowest random node id, above those that people choose. Random ids never repeat, so none has to be recorded. */
 const MIN_DRAWN_ID = 1_000_000;
 const MAX_ID = 0xffffffff;
 const ID = /^[1-9]\d{0,9}$/;
@@ -53,7 +53,7 @@ export interface StoredNode {
 export class PodVolume {
   constructor(private readonly options: PodVolumeOptions) {}
 
-  /** The node that the pod is; undefined if it has none, or only former ones. */
+  /** The pod's current node; undefined if it has none, or only former ones. */
   async present(): Promise<StoredNode | undefined> {
     const { createdAt = () => 0, fileSystem, path } = this.options;
     await fileSystem.makeFolder(path);
@@ -119,7 +119,7 @@ export class PodVolume {
     return result;
   }
 
-  /** @param proof goes last: after a crash, the rest must not pass for a node */
+  /** @param proof the file that is deleted last: after a crash, the rest must not pass for a node */
   async #delete(id: number, proof: string): Promise<void> {
     const { deleteTree, fileSystem } = this.options;
     const directory = this.#directory(id);

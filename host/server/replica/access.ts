@@ -8,7 +8,7 @@ import { foreignHostOf, isLoopbackHost } from "../auth/host-check.js";
 import type { Caller } from "../net/caller.js";
 import { listenAddress, type ServeReplicaOptions, tokensOf } from "./options.js";
 
-/** The only client whose certificate administers. Any other may be a caller, if only of another port or member. */
+/** The name of the only client certificate that may administer. Any other may belong to a mere caller. */
 const ADMINISTRATOR = "root";
 const CERTIFICATE_HINT = `run "metalraft certs --directory DIR --client ${ADMINISTRATOR}", and give --certs DIR --cert DIR/${ADMINISTRATOR}.pem --key DIR/${ADMINISTRATOR}-key.pem`;
 const CREDENTIALS_HINT = "give adminToken or tls to serveReplica";
@@ -76,7 +76,7 @@ export class AccessPolicy {
     throw notLoggedIn('calls need the token of serveReplica: give it to connect, or as "Authorization: Bearer TOKEN"');
   }
 
-  /** A proxy adds a header, or passes on the public name. By default, nginx does neither, but it speaks HTTP/1.0. */
+  /** Whether a request seems to come through a proxy: by a header, the public name, or HTTP/1.0, as nginx uses. */
   #isForwarded({ headers, version }: RequestHead): boolean {
     if (version === "1.0" || PROXY_HEADERS.some((name) => headers[name] !== undefined)) return true;
     return this.#foreignHost(headers.host, []) !== undefined;

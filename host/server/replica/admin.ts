@@ -25,7 +25,7 @@ import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { expectParameters, memberId } from "../net/http/request-target.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 
-/** How long a member may take for its status, in ms: a user wants to see soon that it does not respond. */
+/** The time limit for a member's status, in ms. It is short, so that a user soon sees that a member is down. */
 const STATUS_TIMEOUT_MS = 1000;
 
 export function replicaAdminRoutes(replica: RunningReplica): Route[] {

@@ -1,4 +1,4 @@
-/** A Node member among boards as the target of a port. Boards keep no keys and no sessions. */
+/** The adapter through which a port serves a Node member among boards. Boards keep no idempotency keys or sessions. */
 
 import { equalBytes } from "../../base/bytes.js";
 import { sleep } from "../../base/runtime.js";
@@ -47,7 +47,7 @@ export function boardTarget(member: Member, checkFile?: FileCheck): PortTarget {
   };
 }
 
-/** A deployment may add and remove calls, so their names are read each time. */
+/** The calls of a member, for its port. A deployment may add and remove calls, so their names are read each time. */
 function callTarget(member: Member): CallTarget {
   const { commands, node, operations, queries } = member;
   return {

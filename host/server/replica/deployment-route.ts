@@ -10,7 +10,7 @@ import type { RequestContext, Route } from "../net/http/route.js";
 
 export const DEPLOYMENT_PATH = "/v1/deployment";
 export const MACHINE_PATH = "/v1/machine";
-/** Room for the longest file, in base64. */
+/** The maximum request body: room for the longest machine file, in base64. */
 const MAX_BODY_BYTES = 256 << 10;
 
 const requestSchema = v.pipe(
@@ -28,7 +28,7 @@ export interface DeploymentBody {
   readonly number: number;
   state: "running" | "switched" | "failed";
   progress?: DeploymentProgress;
-  /** Why it has failed. */
+  /** Why the deployment has failed. */
   message?: string;
 }
 

@@ -26,17 +26,17 @@ import { AccessPolicy, forbidden } from "./access.js";
 import { observeCertificates } from "./metrics.js";
 import { checkCallSettings, checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
 
-/** The methods that metrics name. A client may send any other. */
+/** The HTTP methods that appear by name in metrics. A client may send any other. */
 const KNOWN_METHODS = ["GET", "HEAD", "POST", "OPTIONS"];
 
 /** The member that a port serves. */
 export interface PortTarget {
   readonly id: number;
   readonly calls: CallTarget;
-  /** Only administrators may use these. */
+  /** The routes that only administrators may use. */
   readonly adminRoutes: readonly Route[];
   readonly stopped: Promise<unknown>;
-  /** Those of the member's Raft port. */
+  /** The TLS credentials of the member's Raft port. */
   readonly credentials?: CredentialSource | undefined;
   /** @returns why the probe fails; undefined if it passes */
   checkReadiness(): string | undefined;
@@ -48,7 +48,7 @@ export interface PortTarget {
 /** The HTTP port that `serveReplica` has opened. */
 export type ServedReplica = {
   readonly port: number;
-  /** Such as "http://127.0.0.1:8201". */
+  /** The port's base URL, such as "http://127.0.0.1:8201". */
   readonly url: string;
   /** Finishes the requests in flight, and closes the port. The replica runs on. */
   stop(): Promise<void>;

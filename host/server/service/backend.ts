@@ -23,14 +23,14 @@ export interface StoreBackend {
   stamp(): number;
   /**
    * The seconds that a lease has left on the leader's clock; undefined if it has no timer there.
-   * @param own the same on this node
+   * @param own returns the seconds left on this node's own clock
    */
   leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined>;
   /** Resolves when this node has applied everything that was written before. Rejects like {@link propose}. */
   read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void>;
   /**
-   * Why another node has to be asked: this one was removed, or it is a witness, which matters only for what needs the state; undefined
-   * if it can do it, or will be able to in a moment.
+   * Why a client has to ask another node: this one was removed, or is a witness and the request needs the state.
+   * Undefined if this node can serve it, now or in a moment.
    */
   checkMember(needsState: boolean): string | undefined;
   /** Why requests of a cluster version (kv/request.ts) cannot be carried out in this cluster, or not yet, and what helps; undefined if they
@@ -41,7 +41,7 @@ export interface StoreBackend {
 }
 
 export interface BackendProgress {
-  /** 0 if none is known. */
+  /** The leader's id; 0 if none is known. */
   readonly leader: number;
   readonly applied: number;
   readonly committed: number;
@@ -49,9 +49,9 @@ export interface BackendProgress {
 }
 
 export interface CallLimits {
-  /** By the runtime's clock. */
+  /** The call's deadline, by the runtime's clock. */
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
-  /** See `CallOptions.givesUp`. */
+  /** Asked between attempts to reach a leader: whether to refuse the call now, before its deadline. */
   readonly givesUp?: (() => boolean) | undefined;
 }

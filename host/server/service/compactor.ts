@@ -11,13 +11,13 @@ export interface CompactorOptions {
   readonly space: () => KeySpace;
   /** How many bytes of memory history may take in any case. */
   readonly bytes: number;
-  /** Keys and history take all that they may. */
+  /** Whether keys and history have used up the quota. */
   readonly isFull: () => boolean;
   readonly leads: () => boolean;
   readonly propose: (request: StoreRequest) => Promise<unknown>;
 }
 
-/** In a full store, history goes after so many ticks: until then, lists that come in pages can be read to their end. */
+/** In a full store, history is compacted after this many ticks, so that paged lists can be read to their end. */
 const TICKS_WHEN_FULL = 5;
 
 export class Compactor {
@@ -30,7 +30,7 @@ export class Compactor {
     this.#options = options;
   }
 
-  /** Call this from time to time. */
+  /** Compacts the history if it is too large and this node leads. Call this periodically. */
   async tick(): Promise<void> {
     const { isFull, leads, propose } = this.#options;
     const space = this.#options.space();
@@ -49,7 +49,7 @@ export class Compactor {
     }
   }
 
-  /** The revision up to which there is more history than there may be; 0 if there is not. */
+  /** The revision up to which history must be compacted to fit its limit; 0 if it fits. */
   #surplusOf(space: KeySpace): number {
     const { history } = space;
     const max = Math.max(this.#options.bytes, history.newestBytes);

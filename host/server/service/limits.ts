@@ -17,7 +17,7 @@ const PROGRAM_BYTES = 256 * MIB;
 const MIN_QUOTA_BYTES = 16 * MIB;
 /** The most that etcd recommends for its own store. */
 const MAX_DEFAULT_QUOTA_BYTES = 8 * GIB;
-/** Records have addresses for 32 GiB, of which history and gaps may take half. */
+/** The maximum quota. Records have addresses for 32 GiB, of which history and gaps may take half. */
 const MAX_QUOTA_BYTES = 16 * GIB;
 /**
  * Bytes of memory for each byte of the quota. A full store has a quarter more as history, segments may be a third empty, and a snapshot

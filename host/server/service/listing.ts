@@ -1,4 +1,4 @@
-/** The question of a server's removal monitor. It goes over HTTP, where earlier releases respond too. */
+/** The request by which a server asks a peer whether it is still a member. It uses HTTP, as earlier releases do. */
 
 import * as v from "#included/valibot";
 import type { Listing } from "../../member/removal-monitor.js";

@@ -36,7 +36,7 @@ export interface NodeBackendOptions {
   readonly isRemoved: () => boolean;
   /** Why requests of a cluster version cannot be carried out; undefined if they can. */
   readonly checkVersion: (version: number) => string | undefined;
-  /** Whether they may be in a moment. */
+  /** Whether the cluster is likely to reach this cluster version in a moment. */
   readonly isVersionPending: (version: number) => boolean;
 }
 
@@ -134,10 +134,10 @@ export class NodeBackend implements StoreBackend {
   };
 }
 
-/** A write and a question are for the leader. Any node does a read itself. */
+/** The kind of a request. The leader handles a write or a question, and any node does a read itself. */
 type WorkKind = "write" | "question" | "read";
 
-/** A request of this node itself, which has decided that it may be done. */
+/** A request that this node makes itself, and has already authorized. */
 class OwnWork<Result> implements Work<Result>, Origin {
   readonly hint = WRITE_HINT;
   readonly forwardedBy = undefined;
@@ -168,7 +168,7 @@ class OwnWork<Result> implements Work<Result>, Origin {
     return signal?.aborted === true || givesUp?.() === true;
   }
 
-  /** Only another node asks for a signature, which takes long to make. */
+  /** This node's credentials. They are signed on demand, because signing is slow and only another node needs them. */
   get caller(): Caller {
     return this.sign();
   }

@@ -4,7 +4,7 @@ import { StoreError } from "../../kv/errors.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import { MAX_MESSAGE_BYTES } from "./message-length.js";
 
-/** Keys and history together may take so many times the quota, for the seconds until history is compacted. */
+/** Keys and history together may take this multiple of the quota, until history is compacted. */
 const HISTORY_SHARE = 1.25;
 
 /** The bytes that count against the quota. */
@@ -26,7 +26,7 @@ export function checkSpace({ compacted, history, leases, revision }: KeySpace, q
   return new StoreError("ErrNoSpace", message);
 }
 
-/** Why a transaction may not store so many bytes of present values again. Any write may add as much as one message holds. */
+/** The error if a transaction may not store `bytes` of existing values again. One message's worth is always allowed. */
 export function checkCopies({ history }: KeySpace, quota: number, bytes: number): StoreError | undefined {
   if (bytes <= MAX_MESSAGE_BYTES || history.log.live + bytes <= quota * HISTORY_SHARE) return undefined;
   return new StoreError(

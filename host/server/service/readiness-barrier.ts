@@ -7,11 +7,11 @@ import { sleep } from "../../base/runtime.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 
-/** ms that this node may take to catch up before it is asked again. */
+/** The time limit for one attempt to catch up, in ms. */
 const LONG_TIMEOUT_MS = 30_000;
 /** ms between two attempts. */
 const LOOK_MS = 10;
-/** ms after which it is decided whether a client that has connected should rather go to another node: most nodes have caught up by then. */
+/** How long a new connection waits for this node to catch up before it may be turned away, in ms. */
 const DECISION_MS = 1000;
 
 export class ReadinessBarrier {
@@ -20,7 +20,7 @@ export class ReadinessBarrier {
   #isOpen = false;
   #isStopped = false;
   #isOpening = false;
-  /** Each ends one wait for the barrier to open. */
+  /** The callbacks that wake those who wait for the barrier to open. */
   readonly #waiters = new Set<() => void>();
 
   constructor(backend: StoreBackend, runtime: ServerRuntime) {
@@ -41,7 +41,7 @@ export class ReadinessBarrier {
     });
   }
 
-  /** Whether it is open by `until`, by the runtime's clock. */
+  /** Waits for the barrier to open, and returns whether it did by the time `until` of the runtime's clock. */
   async opens(until: number): Promise<boolean> {
     this.leaderChanged();
     if (this.#isOpen || this.#isStopped) return this.#isOpen;
@@ -71,12 +71,12 @@ export class ReadinessBarrier {
     return leader === 0 || leader === this.#backend.member || applied >= committed;
   }
 
-  /** The node no longer belongs to the cluster, has no state, or is stalled. It has to catch up again. */
+  /** Closes the barrier until the node has caught up again: it was removed, lost its state, or is stalled. */
   shut(): void {
     this.#isOpen = false;
   }
 
-  /** Nobody waits any longer: the node stops. */
+  /** Ends all waits, because the node stops. */
   stop(): void {
     this.#isStopped = true;
     this.#wakeAll();

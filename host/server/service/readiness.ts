@@ -10,10 +10,9 @@ import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
 
-/** ms that a request waits until this node has caught up after its start, and the members of a new cluster have agreed that all understand
- * it. */
+/** How long a request waits for this node to catch up, or for a new cluster to agree on its version, in ms. */
 const AGREEMENT_MS = 3000;
-/** ms between two looks. */
+/** The interval between checks of the cluster version, in ms. */
 const AGREEMENT_LOOK_MS = 10;
 /** ms without a leader after which this node is probably cut off from the others: an election is over sooner. */
 const CUT_OFF_MS = 3000;
@@ -26,7 +25,7 @@ export class Readiness {
   readonly #barrier: ReadinessBarrier;
   readonly #runtime: ServerRuntime;
   readonly #stopChecks: () => void;
-  /** The entry after which others were waiting at the last check, and at how many checks in a row. */
+  /** The applied index at the last check, if committed entries were waiting then; and at how many checks in a row. */
   #waitingAfter: number | undefined;
   #stalledChecks = 0;
   /** Since when there has been no leader, by the runtime's clock. */
@@ -60,18 +59,18 @@ export class Readiness {
     this.#barrier.leaderChanged();
   }
 
-  /** The node was removed from the cluster. */
+  /** Call this when the node was removed from the cluster. */
   removed(): void {
     this.#barrier.shut();
   }
 
-  /** The node gave up its state for a snapshot: it has to catch up again, as after its start. */
+  /** Call this when the node has dropped its state for a snapshot. It has to catch up again, as after its start. */
   lostState(): void {
     this.#barrier.shut();
     this.#barrier.leaderChanged();
   }
 
-  /** Nobody waits any longer: the node stops. */
+  /** Ends the checks and all waits, because the node stops. */
   stop(): void {
     this.#stopChecks();
     this.#barrier.stop();
@@ -120,7 +119,7 @@ export class Readiness {
     return Math.min(deadline, this.#runtime.now() + AGREEMENT_MS);
   }
 
-  /** A node that is stuck on one entry is not ready until it has caught up again. */
+  /** Checks whether applying is stuck on one entry. If so, the node is not ready until it has caught up again. */
   #checkStalled(): void {
     const { applied, committed } = this.#backend.progress();
     this.#stalledChecks = applied === this.#waitingAfter ? this.#stalledChecks + 1 : 0;
@@ -128,7 +127,7 @@ export class Readiness {
     if (this.#stalledChecks >= STALL_CHECKS) this.lostState();
   }
 
-  /** @throws {StoreError} if only another node can do it */
+  /** @throws {StoreError} if only another node can serve the request */
   #expectHere(needsState: boolean): void {
     const reason = this.#backend.checkMember(needsState);
     if (reason !== undefined) throw new StoreError("ErrNotSupportedForLearner", reason);

@@ -11,14 +11,14 @@ import type { CallOptions } from "../auth/access-control.js";
 export type ReadFreshness = "linearizable" | "lease" | "serializable";
 
 export interface RangeOptions extends CallOptions {
-  /** "linearizable" by default. */
+  /** How fresh the read must be; "linearizable" by default. */
   readonly freshness?: ReadFreshness | undefined;
 }
 
 export interface LeaseGrantRequest {
-  /** In seconds, from 1. */
+  /** The time to live in seconds, at least 1. */
   readonly ttl: number;
-  /** 0n or omitted: the service chooses one. */
+  /** The lease's id. If it is 0n or omitted, the service chooses one. */
   readonly id?: bigint | undefined;
 }
 

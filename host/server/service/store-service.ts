@@ -86,13 +86,13 @@ export interface StoreServiceOptions {
   readonly quotaBytes?: number;
   /** ms between two progress messages to an idle watch that asks for them. */
   readonly watchProgressInterval?: number;
-  /** The total for the memory that is held for clients; by default, see limits.ts. */
+  /** The memory budget that all clients share. For the default, see limits.ts. */
   readonly budget?: MemoryBudget | undefined;
-  /** By default, they cost much to hash. */
+  /** The password hasher. The default one is deliberately slow. */
   readonly passwords?: Passwords | undefined;
-  /** That of this process by default. */
+  /** The clocks, timers and randomness; by default, this process's. */
   readonly runtime?: ServerRuntime | undefined;
-  /** For a node that may not know the users of its cluster. */
+  /** Asks other members to authorize while this node may not know its cluster's users. */
   readonly remoteAuthorizer?: RemoteAuthorizer | undefined;
 }
 
@@ -114,13 +114,13 @@ export class StoreService {
   readonly #remoteAuthorizer: RemoteAuthorizer | undefined;
   /** The clock of all deadlines, and the timers. */
   readonly runtime: ServerRuntime;
-  /** The one total for the memory that is held for clients. */
+  /** The memory budget that all clients share. */
   readonly budget: MemoryBudget;
-  /** The one write path. */
+  /** The path through which every write passes. */
   readonly writePath: WritePath;
   readonly access: Access;
   readonly users: Users;
-  /** The users and roles under which all watches were allowed. */
+  /** The auth store against which all watches were last checked. */
   #authStore: AuthStore;
   /** Resolves when the memory of compacted history is free; undefined while there is none. */
   #cleaning: Promise<void> | undefined;
@@ -446,7 +446,7 @@ export class StoreService {
     return { header, hash: await hashOf(space, hashRevision, this.#slicer), hashRevision, compactRevision };
   }
 
-  /** The keys, with the requested freshness. */
+  /** Validates and authorizes a range request, and returns the key space once it is as fresh as requested. */
   async #readable(request: RangeRequest, options: RangeOptions): Promise<KeySpace> {
     checkKey(request.key);
     const { end, key } = request;
@@ -455,7 +455,7 @@ export class StoreService {
     return space;
   }
 
-  /** The present keys, once the caller has the required permissions. */
+  /** Authorizes the caller, and returns the key space once it is as fresh as requested. */
   async #fresh(
     { freshness = "linearizable", ...options }: RangeOptions,
     required: (space: KeySpace) => readonly RequiredPermission[],
@@ -488,7 +488,7 @@ export class StoreService {
     return { caller, deadline: deadline ?? this.runtime.now() + this.#timeout, givesUp, signal };
   }
 
-  /** Concurrent renewals share one request, which is this node's. */
+  /** Renews a batch of leases in one request, which this node makes in its own name. */
   async #renew(ids: readonly bigint[], limits: CallLimits) {
     const applied = await this.#submit({ kind: "renew", ids }, { ...limits, caller: THIS_NODE });
     return { renewed: expect(applied.outcome, "renew").result, revision: applied.revision };
@@ -498,7 +498,7 @@ export class StoreService {
     return { member: this.#backend.member, revision, term: this.#backend.term };
   }
 
-  /** 63 bits, and not 0. */
+  /** A random lease id of 63 bits, never 0. */
   #drawLease(): bigint {
     const high = BigInt(Math.floor(this.runtime.random() * 2 ** 31));
     const low = BigInt(Math.floor(this.runtime.random() * 2 ** 32));
@@ -566,7 +566,7 @@ function changeOf(space: KeySpace, { revision = 0 }: RangeRequest): number {
   return revision === 0 ? space.history.revision : space.change(revision);
 }
 
-/** A result of the kind that belongs to its request. */
+/** Narrows an outcome to the kind that its request must have, or throws. */
 function expect<Kind extends StoreOutcome["kind"]>(outcome: StoreOutcome, kind: Kind): StoreOutcome & { kind: Kind } {
   if (isOf(outcome, kind)) return outcome;
   throw new StoreError("ErrInternal", `a request came to "${outcome.kind}" in place of "${kind}"`, false);

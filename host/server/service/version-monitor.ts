@@ -23,16 +23,16 @@ import type { ServerRuntime } from "../environment/runtime.js";
 import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 import type { BackendNode } from "./node-backend.js";
 
-/** ms between two rounds of questions, until all members understand requests. */
+/** The interval between rounds of asking the members for their versions, in ms. */
 const ROUND_MS = 1000;
 /** The time limit for a member's response, in ms. */
 const RESPONSE_MS = 900;
-/** The same if the member has to write to its disk. */
+/** The time limit for a member's response if it has to write to its disk, in ms. */
 const PREPARE_MS = 2000;
 
 /** A log that is no longer than this, and has written no key, is that of a new cluster. */
 const BOOTSTRAP_ENTRIES = 16;
-/** In a new cluster, the leader goes on without silent members from this round on, and clients wait for that until the other. */
+/** In a new cluster: the round from which the leader ignores silent members, and the last that clients wait for. */
 const MAJORITY_ROUND = 3;
 const LAST_BOOTSTRAP_ROUND = 6;
 
@@ -47,9 +47,9 @@ export interface VersionMonitorOptions {
   readonly version: () => number;
   /** Whether no key was ever written, as far as this node has applied. */
   readonly isUnwritten: () => boolean;
-  /** Further work before the leader raises it to {@link IDENTITY_VERSION} or beyond. A rejection ends the round. */
+  /** Runs before the leader raises the version to {@link IDENTITY_VERSION} or beyond. A rejection ends the round. */
   readonly prepare: () => Promise<void>;
-  /** Called when it has risen. */
+  /** Called when the cluster version has risen. */
   readonly onRaised: () => void;
   /** Puts a request into the log. */
   readonly take: (request: Uint8Array) => Promise<unknown>;
@@ -57,7 +57,7 @@ export interface VersionMonitorOptions {
 
 interface MemberVersion {
   readonly version: number;
-  /** Why it is not the latest. */
+  /** Why the member does not support the latest cluster version. */
   readonly problem?: string;
   /** The member did not respond. */
   readonly isSilent?: true;
@@ -69,7 +69,7 @@ export class VersionMonitor {
   #cancel: () => void = () => undefined;
   #isStopped = false;
   #isAsking = false;
-  /** Whether the entry was still missing when the node began to lead or follow. */
+  /** Whether this node has begun rounds of questions, and the cluster version has not settled since. */
   #hasAsked = false;
   /** The cluster version after the last round. */
   #known = 0;
@@ -92,14 +92,14 @@ export class VersionMonitor {
     return this.#options.version() >= version ? undefined : this.#reason;
   }
 
-  /** Whether they may be in a moment, as far as is known. */
+  /** Whether the cluster may reach this version in a moment, as far as is known. */
   isVersionPending(version: number): boolean {
     return this.#options.version() < version && this.#reason === UNASKED;
   }
 
   /**
-   * An older release would pass over requests that the log has already, and its state would lack them. One that does
-   * not answer may not have started yet.
+   * Checks that new members support the cluster version. An older release would skip requests that the log has already.
+   * A member that does not respond passes, because it may not have started yet.
    * @throws {ClusterError} if one of these nodes is of an older release
    */
   async expectCapable(newMembers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
@@ -120,7 +120,7 @@ export class VersionMonitor {
     return this.#options.version() >= CLUSTER_VERSION;
   }
 
-  /** Call this when the node follows another leader, or leads: it asks until all members understand requests. */
+  /** Asks the members for their versions until all support the latest. Call this when the leader changes. */
   run(): void {
     if (this.#isAsking || this.#isStopped || (this.#isSettled() && !this.#hasAsked)) return;
     this.#cancel();
@@ -165,7 +165,7 @@ export class VersionMonitor {
     await take(encodeRequest({ kind: "clusterVersion", version: lowest.version }, { node: 0, number: 0 }));
   }
 
-  /** A silent member that takes entries has started, and would get the new version whatever its release. */
+  /** Whether a member that did not respond still accepts entries, and so would get the new version in any release. */
   #replicatesToSilent(versions: readonly (MemberVersion & { readonly id: number })[]): boolean {
     return versions.some(({ id, isSilent }) => isSilent && this.#takesEntries(id));
   }

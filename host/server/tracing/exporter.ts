@@ -13,17 +13,17 @@ import {
 import { reasonOf } from "../../base/fs-errors.js";
 import type { TracerStats } from "../net/tracer.js";
 
-/** Spans that may wait, those being sent included: a few megabytes. */
+/** The maximum number of spans that wait or are being sent: a few megabytes. */
 const MAX_PENDING = 4096;
 /** Spans that are sent together: encoding them takes about a millisecond. */
 const MAX_BATCH = 256;
-/** ms that spans wait for others. */
+/** How long spans wait for others to fill a batch, in ms. */
 const BATCH_DELAY_MS = 1000;
 /** ms after which a delivery is reported as late. The SDK retries for much longer before it gives a reason. */
 const LATE_MS = 2000;
 /** ms that the last spans may take when the node stops. */
 const SHUTDOWN_MS = 1000;
-/** The exporter has a time limit of its own. */
+/** Turns off the batch processor's time limit, because the exporter has its own. */
 const NO_TIMEOUT = 2 ** 31 - 1;
 
 export class CountingProcessor implements SpanProcessor {
@@ -34,7 +34,10 @@ export class CountingProcessor implements SpanProcessor {
   #isFailing = false;
   #isClosed = false;
 
-  /** @param onTrouble the collector does not take all spans, for this reason; undefined: it does again */
+  /**
+   * @param onTrouble called with the reason when the collector stops taking all spans, and with undefined when it
+   *   recovers
+   */
   constructor(
     private readonly exporter: SpanExporter,
     private readonly onTrouble: (reason: string | undefined) => void,

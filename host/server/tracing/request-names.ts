@@ -5,7 +5,7 @@ import { CLUSTER_PATH } from "../cluster/cluster-body.js";
 import { MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
 import { KEY_PREFIX } from "../net/http/request-target.js";
 
-/** Probes, scrapers and pages ask for these all the time. */
+/** The paths that are not traced, because probes, scrapers and pages request them all the time. */
 const ABOUT_THE_NODE = [
   "/healthz",
   "/livez",
@@ -19,14 +19,14 @@ const ABOUT_THE_NODE = [
   MEMBER_PATH,
 ];
 const PAGES = ["/", "/assets/"];
-/** As long as a client watches, nothing can be said of the request. */
+/** The watch paths. They are not traced, because a span would be reported only when the watch ends. */
 const WATCHES = ["/v1/watch", "/v3/watch"];
 const UNTRACED = new Set([...ABOUT_THE_NODE, ...PAGES, ...WATCHES]);
 
 const ETCD_PREFIX = "/v3/";
 const BETA_PREFIX = "/v3beta/";
 const METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
-/** A route that takes whatever follows it. */
+/** Splits a path into a route that ends in a slash, and the rest. */
 const DIRECTORY = /^(\/v1\/\w+\/|\/v3(?:beta)?\/)(.+)$/s;
 const FIXED_PATHS = new Set([REQUESTS_PATH, ...Object.keys(JSON_PATHS).map((name) => `${ETCD_PREFIX}${name}`)]);
 /** The placeholder for a value that is left out. */
@@ -53,7 +53,7 @@ export function redactedPath(target: string): string {
   return directory !== KEY_PREFIX && /^\d+$/.test(rest) ? path : `${directory}${REDACTED}`;
 }
 
-/** A method that is not one of HTTP's usual ones could be anything. */
+/** The HTTP method for a span: "_OTHER" for an unusual one, which could be any text. */
 export function methodName(method = ""): string {
   return METHODS.has(method) ? method : "_OTHER";
 }

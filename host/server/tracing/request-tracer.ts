@@ -43,7 +43,7 @@ export interface RequestTracerOptions {
 export class RequestTracer implements Tracer {
   readonly #options: RequestTracerOptions;
   readonly #serving = new AsyncLocalStorage<Span | undefined>();
-  /** Requests that are being served and traced. */
+  /** The number of traced requests in flight. */
   #open = 0;
   readonly #changing = new Map<Change, Span>();
 
@@ -55,13 +55,13 @@ export class RequestTracer implements Tracer {
     return this.#options.stats();
   }
 
-  /** The span of the request that is being served right here. Work after its response belongs to no request. */
+  /** The span of the request in whose context the caller runs. Work after its response belongs to no request. */
   get current(): Span | undefined {
     const span = this.#serving.getStore();
     return span?.hasEnded === false ? span : undefined;
   }
 
-  /** The request that is making such a change. A node makes one at a time. */
+  /** The span of the request that is making such a change. A node makes one at a time. */
   changing(change: Change): Span | undefined {
     return this.#changing.get(change);
   }
@@ -78,7 +78,7 @@ export class RequestTracer implements Tracer {
     }
   }
 
-  /** Does something on behalf of nobody in particular. */
+  /** Runs `act` outside the context of any request. */
   apart<T>(act: () => T): T {
     return this.#serving.getStore() === undefined ? act() : this.#serving.run(undefined, act);
   }
@@ -133,8 +133,10 @@ export class RequestTracer implements Tracer {
     };
   }
 
-  /** While the storage is in use, Node follows every promise of the process, whichever request it belongs to. So it is used no
-   * longer than a traced request needs it. */
+  /**
+   * Runs `serve` in a span's context. An enabled `AsyncLocalStorage` makes Node follow every promise of the process, so
+   * it stays enabled only while a traced request needs it.
+   */
   async #run<T>(span: Span, serve: () => Promise<T>): Promise<T> {
     this.#open++;
     try {

@@ -14,17 +14,17 @@ import {
   type TracerConfig,
 } from "#included/opentelemetry";
 
-/** Where a collector takes traces, below its address. */
+/** The path at which a collector accepts traces. */
 const TRACES_PATH = "/v1/traces";
-/** ms for a delivery with its retries. The SDK honours a Retry-After only if it ends within this time. */
+/** The time limit for a delivery with its retries, in ms. The SDK ignores a Retry-After that ends later. */
 const DELIVERY_MS = 120_000;
-/** "key=value,key=value", with percent-encoded values. */
+/** One pair of a list "key=value,key=value", with a percent-encoded value. */
 const PAIR = /^\s*$|^\s*[^\s=][^=]*=([^%]|%[0-9a-f]{2})*$/i;
 
 export interface TracedProcess {
   readonly cluster: string;
   readonly id: number;
-  /** Of this package. */
+  /** The version of this package. */
   readonly version: string;
 }
 
@@ -59,7 +59,7 @@ export function tracerConfig({ cluster, id, version }: TracedProcess, ratio: num
   return { resource, sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(share) }) };
 }
 
-/** The SDK reads the argument only for a sampler that is named. Here it also counts alone. */
+/** The ratio in `OTEL_TRACES_SAMPLER_ARG` if no sampler is named. The SDK would ignore it then. */
 function ratioWithoutSampler(): number | undefined {
   const text = getStringFromEnv("OTEL_TRACES_SAMPLER_ARG");
   if (text === undefined || getStringFromEnv("OTEL_TRACES_SAMPLER") !== undefined) return undefined;
@@ -69,7 +69,7 @@ function ratioWithoutSampler(): number | undefined {
   return undefined;
 }
 
-/** The SDK drops malformed pairs without a word. The warning leaves out the text, which may be a secret. */
+/** Warns of malformed pairs, which the SDK drops silently. The warning omits the text, which may be a secret. */
 function checkPairs(variable: string): void {
   if ((getStringFromEnv(variable) ?? "").split(",").every((pair) => PAIR.test(pair))) return;
   diag.warn(`${variable} cannot be read: write key=value, several with commas between them`);

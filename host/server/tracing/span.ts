@@ -24,7 +24,7 @@ export class Span {
   private constructor(
     private readonly tracer: Tracer,
     span: SdkSpan,
-    /** A span and its descendants share it. */
+    /** The time of day at which `performance.now()` was 0. A span and its descendants share it. */
     private readonly origin: number,
   ) {
     this.#span = span;
@@ -63,7 +63,7 @@ export class Span {
   }
 
   /**
-   * Has no effect the second time.
+   * Ends the span. A second call has no effect.
    * @param failure why it failed, if it did
    */
   end(end: number, attributes: Attributes = {}, failure?: string): void {

@@ -18,9 +18,9 @@ export interface TracingOptions extends TracedProcess {
   readonly url: string;
   /** The share of new traces that is recorded, from 0 to 1. By default, the environment decides. */
   readonly ratio: number | undefined;
-  /** The collector does not take all spans, for this reason; undefined: it does again. */
+  /** Called with the reason when the collector stops taking all spans, and with undefined when it recovers. */
   readonly onTrouble: (url: string, reason: string | undefined) => void;
-  /** A warning of the SDK, mostly about a variable that it ignores. */
+  /** Called with a warning of the SDK, mostly about a variable that it ignores. */
   readonly onWarning: (message: string) => void;
 }
 

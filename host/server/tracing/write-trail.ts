@@ -17,22 +17,22 @@ import type { NodeId } from "../../traits/transport.js";
 import type { RoundTrip } from "../net/tracer.js";
 import type { Span } from "./span.js";
 
-/** Writes that are followed at a time. Others only have the span of their proposal. */
+/** The maximum number of writes that are traced in detail at a time. Others get only the span of their proposal. */
 const MAX_WRITES = 1024;
-/** ms after its outcome in which a write is still followed. */
+/** How long after its outcome a write is still traced, in ms. */
 const LATE_MS = 1000;
 
 interface Write {
   readonly index: number;
   readonly term: number;
   readonly proposal: Span;
-  /** Ends when the entry goes to disk and to the followers. */
+  /** The span that ends when the entry goes to disk and to the followers. */
   readonly batch: Span;
   commit: Span | undefined;
   apply: Span | undefined;
-  /** On this node's own disk. */
+  /** The span of the append to this node's own disk. */
   disk: Span | undefined;
-  /** The number of the write to disk. */
+  /** The sequence number of the disk write that contains the entry. */
   sequence: number;
   readonly followers: Map<NodeId, { readonly span: Span; readonly sent: number }>;
 }
@@ -45,21 +45,21 @@ export interface WriteTrailOptions {
 
 export class WriteTrail {
   readonly #options: WriteTrailOptions;
-  /** By index, in rising order. */
+  /** The traced writes by index, in rising order. */
   readonly #writes = new Map<number, Write>();
-  /** When the sync began that ended last. */
+  /** When the last completed sync began. */
   #syncedFrom = 0;
 
   constructor(options: WriteTrailOptions) {
     this.#options = options;
   }
 
-  /** Whether there is anything to follow: if not, nothing needs to be told. */
+  /** Whether no write is being traced, so that nothing needs to be reported. */
   get isIdle(): boolean {
     return this.#writes.size === 0;
   }
 
-  /** A command has been proposed as the entry (index, term). */
+  /** Starts tracing a command that was proposed as the entry (index, term). */
   proposed(request: Span, index: number, term: number, outcome: Promise<unknown>): void {
     const now = performance.now();
     const proposal = request.child("raft.propose", now, { "metalraft.index": index, "metalraft.term": term });
@@ -75,7 +75,7 @@ export class WriteTrail {
     );
   }
 
-  /** Entries from `first` on have been given to the disk, as its write `sequence`. */
+  /** Records that the entries from `first` on were handed to the disk, as its write `sequence`. */
   appended(first: number, sequence: number): void {
     const now = performance.now();
     for (const write of this.#writes.values()) {
@@ -89,12 +89,12 @@ export class WriteTrail {
     }
   }
 
-  /** A sync has ended that took so many ms. */
+  /** Records that a sync has ended, which took `duration` ms. */
   synced(duration: number): void {
     this.#syncedFrom = performance.now() - duration;
   }
 
-  /** All writes up to `sequence` are durable on this node's disk. */
+  /** Records that all disk writes up to `sequence` are durable. */
   durable(sequence: number): void {
     const now = performance.now();
     for (const write of this.#writes.values()) {
@@ -106,7 +106,7 @@ export class WriteTrail {
     }
   }
 
-  /** The entries from `first` to `last` have been sent to a follower. */
+  /** Records that the entries from `first` to `last` were sent to a follower. */
   sent(to: NodeId, first: number, last: number): void {
     const now = performance.now();
     for (const { commit, followers, index } of this.#writes.values()) {
@@ -116,7 +116,7 @@ export class WriteTrail {
     }
   }
 
-  /** A follower has all entries up to `match` on disk. */
+  /** Records that a follower has all entries up to `match` on disk. */
   acknowledged(by: NodeId, term: number, match: number): void {
     const now = performance.now();
     for (const write of this.#writes.values()) {
@@ -127,7 +127,7 @@ export class WriteTrail {
     }
   }
 
-  /** To be called after everything that may have committed entries. */
+  /** Checks for newly committed writes. Call this after anything that may have committed entries. */
   look(): void {
     const committed = this.#options.committed();
     const now = performance.now();
@@ -136,7 +136,7 @@ export class WriteTrail {
     }
   }
 
-  /** Ends everything. */
+  /** Ends the spans of all traced writes. */
   close(): void {
     for (const write of this.#writes.values()) this.#forget(write);
   }
@@ -182,7 +182,7 @@ export class WriteTrail {
     return isDone;
   }
 
-  /** Spans that have not ended by now are reported as missing. */
+  /** Stops tracing a write. Its spans that have not ended by now are reported as missing. */
   #forget(write: Write | undefined): void {
     if (write === undefined || this.#writes.get(write.index) !== write) return;
     const now = performance.now();

@@ -4,11 +4,11 @@ import { RpcError } from "../../net/grpc/status.js";
 import type { GrpcClient } from "./grpc-client.js";
 import { type KeyValue, KVService, LeaseService } from "./messages.js";
 
-/** Bytes that a page of keys is meant to have, and the keys of the first one. */
+/** The target size of a page of keys, in bytes, and the number of keys in the first page. */
 const PAGE_BYTES = 4 << 20;
 const FIRST_PAGE = 100;
 const MAX_PAGE = 10_000;
-/** Most keys, and bytes, that are written at a time. */
+/** The maximum number of keys, and of bytes, in one write. */
 const BATCH_KEYS = 128;
 const BATCH_BYTES = 256 << 10;
 const NO_LEASE = 0n;
@@ -19,14 +19,14 @@ export interface CopyOptions {
   readonly to: GrpcClient;
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
-  /** Keys that were written so far. */
+  /** Called with the number of keys written so far. */
   readonly onProgress: (keys: number) => void;
 }
 
 export interface Copied {
   readonly keys: number;
   readonly leases: number;
-  /** Of the source: all keys are as they were then. */
+  /** The revision of the source at which all keys were read. */
   readonly revision: number;
 }
 
@@ -73,7 +73,7 @@ export async function countKeys(client: GrpcClient, key: Uint8Array, rangeEnd: U
   return Number((await client.call(KVService, "Range", { key, rangeEnd, countOnly: true })).count);
 }
 
-/** The keys in groups that fit a transaction; a long value is alone. */
+/** Splits the keys into batches that each fit one transaction. A long value gets a batch of its own. */
 function* batches(kvs: readonly KeyValue[]): Generator<readonly KeyValue[]> {
   let batch: KeyValue[] = [];
   let bytes = 0;
@@ -90,7 +90,7 @@ function* batches(kvs: readonly KeyValue[]): Generator<readonly KeyValue[]> {
   if (batch.length > 0) yield batch;
 }
 
-/** Leases keep their ids, by which their owners go on renewing them, and get their whole time anew. */
+/** Copies leases. Each keeps its id, so that its owner can go on renewing it, and starts with its full TTL. */
 class LeaseCopier {
   readonly #from: GrpcClient;
   readonly #to: GrpcClient;
@@ -123,7 +123,7 @@ class LeaseCopier {
     return id;
   }
 
-  /** None may end before all keys are there. */
+  /** Renews the copied leases when needed, so that no lease expires before all keys are copied. */
   async renew(): Promise<void> {
     const age = (performance.now() - this.#renewed) / MS_PER_SECOND;
     if (age < this.#shortest / 3) return;

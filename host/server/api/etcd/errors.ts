@@ -51,7 +51,7 @@ const STORE_ERRORS: Readonly<
   ErrUserNotFound: [FAILED_PRECONDITION, "user name not found"],
 };
 
-/** After this text alone, clients of etcd send writes to another node, too: their own connections say it. */
+/** The only error text after which etcd's clients also retry writes at another node. Their own connections use it. */
 const ASK_ANOTHER = "there is no address available";
 
 export function etcdError(code: Code, text: string, reason?: string): RpcError {
@@ -63,7 +63,7 @@ export const NOT_SUPPORTED = etcdError(FAILED_PRECONDITION, "rpc not supported f
 export const NO_LEADER = etcdError(...STORE_ERRORS.ErrNoLeader);
 export const ELSEWHERE = new RpcError(UNAVAILABLE, ASK_ANOTHER, "this node has no leader");
 
-/** @param onFault called with what is a fault of this program */
+/** @param onFault called with an error that is a bug in this program */
 export function toRpcError(error: unknown, onFault: (error: unknown) => void): RpcError {
   if (error instanceof RpcError) return error;
   if (error instanceof ClusterError) return fromCluster(error);

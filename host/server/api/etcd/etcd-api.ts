@@ -39,18 +39,18 @@ export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   readonly runtime?: ServerRuntime | undefined;
   /** Traces calls. */
   readonly tracer?: Tracer | undefined;
-  /** Limits the calls that one address may make over gRPC. */
+  /** Limits the rate of gRPC calls from each address. */
   readonly rates?: RateLimiter | undefined;
-  /** A call over gRPC with one response has ended; `status` is what it would be over HTTP. */
+  /** Called when a unary gRPC call has ended. `status` is the equivalent HTTP status. */
   readonly onCall?: ((path: string, status: number, seconds: number) => void) | undefined;
-  /** The store, or the limit on calls, refused a request. */
+  /** Called when the store or the rate limiter refuses a request. */
   readonly onRefused?: ((error: StoreError) => void) | undefined;
-  /** A call failed through a fault of this program. */
+  /** Called when a call fails because of a bug in this program. */
   readonly onError: (error: unknown) => void;
 }
 
 export class EtcdApi {
-  /** For the service that takes requests over HTTP. */
+  /** The routes to add to the HTTP server. */
   readonly routes: readonly Route[];
   readonly #grpc: GrpcServer;
   readonly #json: JsonGateway;

@@ -16,7 +16,7 @@ import { Code, RpcError } from "../../net/grpc/status.js";
 import { destroySoon } from "../../net/http2/destroy.js";
 import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
 
-/** Requests that wait for the server count, too. Above its default of 10, Node resets the calls whose responses arrive. */
+/** The session's memory limit, which counts unsent requests too. Above it (10 by default), Node resets calls. */
 const MAX_SESSION_MB = 4096;
 
 type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
@@ -27,7 +27,7 @@ const CLOSED = "the connection was closed";
 /** Both directions of a call. */
 export interface ClientCall<Request, Response> extends AsyncIterable<Response> {
   send(request: Request): void;
-  /** There are no more requests. */
+  /** Tells the server that no more requests follow. */
   end(): void;
   cancel(): void;
 }
@@ -36,7 +36,7 @@ export class GrpcClient {
   readonly #session: ClientHttp2Session;
   /** Why the connection was lost; undefined while it is there, or if nobody said why. */
   #loss: string | undefined;
-  /** In flight. */
+  /** The number of calls in flight. */
   #calls = 0;
 
   /** Sent with every call. */
@@ -60,10 +60,7 @@ export class GrpcClient {
     return this.#session.destroyed || this.#session.closed;
   }
 
-  /**
-   * From now on, the connection is given up if nothing comes for as long while a call is in flight.
-   * @param timeoutMs in ms
-   */
+  /** Closes the connection whenever it is idle for `timeoutMs` while a call is in flight. */
   endIfSilent(timeoutMs: number): void {
     this.#session.setTimeout(timeoutMs, () => {
       if (this.#calls > 0) this.#session.destroy(new Error(`no answer for ${timeoutMs / 1000} s`));
@@ -71,7 +68,7 @@ export class GrpcClient {
   }
 
   /**
-   * All calls from now on are those of a user; of nobody if it is left out.
+   * Logs in, so that all later calls are made as this user. Without a user, does nothing.
    * @param user "name:password"
    * @throws {RpcError}
    */

@@ -18,7 +18,7 @@ import { longJson } from "../../net/protobuf/long-json.js";
 import { isLong, retainedBytes } from "../../net/protobuf/parts.js";
 import { JSON_PATHS } from "./json-paths.js";
 
-/** etcd has its gateway under both. */
+/** The path prefixes under which etcd serves its gateway. */
 const PREFIXES = ["/v3/", "/v3beta/"];
 /** A streamed message up to this length is sent as one HTTP chunk: some clients take each chunk for a whole message. */
 const CHUNK_BYTES = 2 << 20;
@@ -36,7 +36,7 @@ export class JsonGateway {
   readonly routes: readonly Route[];
   readonly #options: JsonGatewayOptions;
   readonly #methods: ReadonlyMap<string, Method>;
-  /** Calls that may last. */
+  /** The open streaming calls. */
   readonly #streaming = new Set<Call>();
 
   constructor(options: JsonGatewayOptions) {
@@ -55,7 +55,7 @@ export class JsonGateway {
     }));
   }
 
-  /** Ends the calls that last. */
+  /** Ends all streaming calls. */
   close(reason: RpcError): void {
     for (const call of this.#streaming) call.end(reason);
   }
@@ -143,7 +143,7 @@ function* longLine(type: DescMessage, message: Fields): Generator<Uint8Array | s
   yield Buffer.concat([...chunk, Buffer.from("}\n")]);
 }
 
-/** @throws {RpcError} as etcd's gateway says it of what is no such request */
+/** @throws {RpcError} with the code of etcd's gateway, if the body is not a valid request */
 function requestOf({ request }: Method, body: Uint8Array): unknown {
   try {
     return decodeJson(request, UTF8.decode(body));
@@ -160,7 +160,7 @@ function gatewayError(error: RpcError): BufferedResponse {
   return jsonResponse(HTTP_STATUS[error.code], errorJson(error));
 }
 
-/** Older releases of etcd call the message "error", and clients read either. Only ours know `reason`. */
+/** The JSON of an error. `error` repeats the message, as in older etcd releases. `reason` is MetalRaft's own. */
 function errorJson({ code, message, reason }: RpcError) {
   return { error: message, code, message, details: [], reason };
 }

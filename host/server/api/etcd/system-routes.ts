@@ -19,7 +19,7 @@ export function systemRoutes(store: StoreService): Route[] {
   ];
 }
 
-/** @returns "" if there is none. "serializable" asks for this node alone, "exclude" passes over an alarm. */
+/** The reason why the node is unhealthy, or "". `serializable` checks only this node; `exclude` ignores an alarm. */
 async function checkHealth(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
   const isFull = store.checkSpace() !== undefined;
   if (isFull && !query.getAll("exclude").includes("NOSPACE")) return "ALARM NOSPACE";

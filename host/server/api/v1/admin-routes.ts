@@ -34,7 +34,7 @@ const MAX_BODY_BYTES = 64 << 10;
 const MEMBER_PREFIX = `${MEMBERS_PATH}/`;
 
 interface AdminRoutesOptions extends AdministrationOptions {
-  /** That of other protocols; by default, one of its own. */
+  /** The administration that is shared with other protocols. By default, the routes create their own. */
   readonly administration?: Administration | undefined;
   /** The cluster's identity, as far as this node knows it. */
   readonly identity: () => bigint;
@@ -87,7 +87,7 @@ class AdminRoutes {
     return this.#administration.members(asked(context)).then((members) => this.#membersResponse(members));
   }
 
-  /** With the identity, so that a client can tell whether these addresses still lead to this cluster. */
+  /** Adds the cluster's identity to the members, so a client can tell that the addresses still lead to this cluster. */
   #membersResponse(members: MembersBody): BufferedResponse {
     const identity = this.options.identity();
     return jsonResponse(200, identity === NO_IDENTITY ? members : { ...members, identity: formatCluster(identity) });
@@ -120,7 +120,7 @@ class AdminRoutes {
     return jsonResponse(200, await this.#administration.transfer(asked(context, body), to));
   }
 
-  /** On this node, whether it leads or not. */
+  /** Takes a snapshot on this node, whether it leads or not. */
   async snapshot(context: RequestContext): Promise<BufferedResponse> {
     await readJson(context, v.strictObject({}));
     const { node } = this.options;

@@ -11,7 +11,7 @@ import { expectParameters } from "../../net/http/request-target.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 
 export const BACKUP_PATH = "/v1/backup";
-/** The index of the state in the log. */
+/** The response header with the log index of the backed-up state. */
 export const INDEX_HEADER = "metalraft-index";
 export const TERM_HEADER = "metalraft-term";
 

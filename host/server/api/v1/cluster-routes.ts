@@ -11,7 +11,7 @@ import { expectParameters } from "../../net/http/request-target.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 
-/** How long a member may take for its status, in ms: a user wants to see soon that it does not answer. */
+/** The time limit for a member's status, in ms. It is short, so that a user soon sees that a member is down. */
 const TIMEOUT_MS = 1000;
 
 interface ClusterRouteOptions {
@@ -21,7 +21,6 @@ interface ClusterRouteOptions {
   readonly leaders: LeaderHistory;
   /** The clock of requests' deadlines. */
   readonly now: () => number;
-  /** The status of this node. */
   readonly status: () => StatusBody;
 }
 

@@ -17,10 +17,10 @@ import { fromCluster } from "./errors.js";
 import { refusePreconditions } from "./preconditions.js";
 
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
-/** How many ms longer than the request timeout closing waits for a pending request. */
+/** The extra time, in ms beyond the request timeout, that closing waits for a pending request. */
 export const CLOSE_GRACE_MS = 1000;
 
-/** Not definite: the bug may have come after the command was proposed. */
+/** The error for a bug. Its outcome is unknown, because the bug may have struck after the command was proposed. */
 const BUG = new ClusterError("internal error", "see the log of this node", false);
 
 export interface DispatcherOptions {
@@ -33,10 +33,10 @@ export interface DispatcherOptions {
   readonly tracer?: Tracer | undefined;
   /** Throws an HttpError if a request is not meant for this port. */
   check(context: RequestContext, route: Route | undefined): void;
-  /** Rejects with an HttpError if the caller may not use a route. It is not asked about those of "everybody" and "store". */
+  /** Rejects with an HttpError if the caller may not use a route. Not called for "everybody" and "store" routes. */
   authorize(context: RequestContext, access: RouteAccess | undefined): Promise<void>;
   isClosing(): boolean;
-  /** A request failed because of a bug in this program. */
+  /** Called when a request fails because of a bug in this program. */
   onError(error: unknown): void;
 }
 
@@ -85,7 +85,7 @@ export class Dispatcher {
     }
   }
 
-  /** In the form that another node has asked for, or else in that of `/v1`. */
+  /** The response for an error: in the node-to-node format if the request accepts it, else in the format of `/v1`. */
   #errorResponse(error: unknown, context: RequestContext): BufferedResponse {
     const isForNode = context.header("accept") === CLUSTER_ERROR_TYPE;
     if (!(error instanceof HttpError || error instanceof ClusterError)) {
@@ -100,7 +100,7 @@ export class Dispatcher {
   }
 }
 
-/** The API listens before the node has started, and a request can outlast its stop. Neither is a bug. */
+/** The error for a request that arrives before the node has started, or outlasts its stop. Neither is a bug. */
 function notRunning({ definite }: StoppedError): ClusterError {
   const reason = "this node is not running";
   return definite

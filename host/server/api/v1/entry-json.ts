@@ -15,15 +15,15 @@ export interface EntryJson {
   /** The revision that last changed the key, and the one that created it. */
   readonly revision: number;
   readonly created: number;
-  /** How often it has been set since then. */
+  /** How often the key has been set since it was created. */
   readonly version: number;
   readonly lease?: string | undefined;
 }
 
-/** A longer value is written in pieces. */
+/** A value longer than this is written in pieces. */
 const SHORT_BYTES = 64 << 10;
 
-/** The JSON of an entry, in short texts. */
+/** The JSON of an entry, as a sequence of short strings. */
 export function* entryTexts(kv: KeyValue, withValue = true): Generator<string> {
   const value = withValue ? kv.value : undefined;
   if (value === undefined || value.length <= SHORT_BYTES) {

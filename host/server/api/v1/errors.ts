@@ -47,11 +47,11 @@ const STATUS: Readonly<Record<ClusterErrorCode, number>> = {
   full: 507,
 };
 
-/** Browsers ask for name and password, and send them from then on. Tokens are taken, too. */
+/** The challenge that makes browsers ask for a name and password. Tokens are accepted too. */
 const CHALLENGE = { "www-authenticate": 'Basic realm="metalraft", charset="UTF-8"' };
 
 /**
- * Does something with the store.
+ * Runs a store operation, and converts its errors.
  * @throws {HttpError} in place of a StoreError
  */
 export async function withStore<T>(act: () => Promise<T>): Promise<T> {
@@ -75,7 +75,7 @@ export function permit(
   return permitted instanceof Promise ? permitted.catch(refuse) : permitted;
 }
 
-/** Throws an error again; a StoreError as a {@link HttpError}. */
+/** Rethrows an error, converting a StoreError into an {@link HttpError}. */
 export function refuse(error: unknown): never {
   throw error instanceof StoreError ? toHttpError(error) : error;
 }

@@ -12,9 +12,9 @@ import { KEYED_HINT, outcomeUnknown } from "../../cluster/cluster-error.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
 import type { RequestContext } from "../../net/http/route.js";
 
-/** "true" on a response that was given before. */
+/** The header that is "true" on a replayed response. */
 const REPLAYED_HEADER = "metalraft-replayed";
-/** Seconds after which there may be room for a new key again. */
+/** The `Retry-After` value when there is no room for another idempotency key. */
 const RETRY_AFTER_SECONDS = 5;
 
 /**
@@ -30,7 +30,7 @@ export function idempotencyKeyOf({ request }: Pick<RequestContext, "request">): 
   return key;
 }
 
-/** Refuses a key where it would be ignored. */
+/** Refuses an `Idempotency-Key` header on a request that would ignore it. */
 export function refuseIdempotencyKey(context: Pick<RequestContext, "request">): void {
   if (idempotencyKeyOf(context) === undefined) return;
   throw badRequest(
@@ -40,7 +40,7 @@ export function refuseIdempotencyKey(context: Pick<RequestContext, "request">): 
 }
 
 /**
- * The response to a command with a key.
+ * The response to a command with an idempotency key.
  * @param uncertain whether an earlier attempt may still apply it
  * @param toResponse makes the response from the result
  */

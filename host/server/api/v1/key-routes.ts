@@ -67,10 +67,7 @@ class KeyReads {
     }
   }
 
-  /**
-   * From this node's state machine as it is. The headers say how far it has applied, and how long ago the node heard
-   * from a leader.
-   */
+  /** Reads a key from local state. The headers say how far this node has applied, and when it heard from a leader. */
   async #local(context: RequestContext, key: string): Promise<Read> {
     await this.#admitReader(context, key);
     if (isWitness(this.options.node)) {
@@ -88,7 +85,7 @@ class KeyReads {
     return valueResponse(context, key, entry, headers);
   }
 
-  /** From any node that has the state, once the leader has said how far it must have applied. */
+  /** Reads a key on any node that has the state, once that node has applied the leader's read index. */
   async #read(context: RequestContext, key: string, consistency: Exclude<Consistency, "local">): Promise<Read> {
     const { router, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
@@ -118,7 +115,7 @@ class KeyReads {
   }
 
   /**
-   * At once, if possible.
+   * Checks that the caller may read the key, synchronously if possible.
    * @throws {HttpError} when the client may not read the key
    */
   #admitReader({ caller, deadline }: RequestContext, key: string): Permit | Promise<Permit> {

@@ -127,7 +127,7 @@ export class KeyWrites {
   }
 }
 
-/** Throws an error of the service again, as an {@link HttpError}. */
+/** Rethrows an error of the store's service as an {@link HttpError}. */
 function refuseCommand(error: unknown): never {
   if (error instanceof KvCommandError) throw badRequest(error.message);
   return refuse(error);
@@ -175,7 +175,7 @@ function resultResponse(result: KvStoreResult, storeBytes = 0): BufferedResponse
   }
 }
 
-/** The response to a write with preconditions, made from that to its transaction. */
+/** Converts the response of a transaction into the response of the conditional write that it stands for. */
 function conditionalResponse(
   operation: KvOperation,
   compare: readonly KvCompare[],

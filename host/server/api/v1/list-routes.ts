@@ -23,7 +23,7 @@ const MAX_LIMIT = 10_000;
 const PAGE_BYTES = 1 << 20;
 /** ms between two checks of a stream. */
 const CHECK_MS = 5000;
-/** After this many checks a stream sends its revision: proxies close silent connections. */
+/** After this many checks a stream sends its revision as a heartbeat: proxies close silent connections. */
 const CHECKS_PER_SIGN = 3;
 /** After this many checks in a row without a leader, a stream ends, so that the client asks another node. */
 const CHECKS_WITHOUT_LEADER = 2;
@@ -44,7 +44,7 @@ export function listRoutes(store: StoreService, local: LocalState): Route[] {
   ];
 }
 
-/** In the order of the keys' bytes; `after` is the last key of the previous page, `revision` that of the first page. */
+/** Lists keys in byte order. `after` is the last key of the previous page, and `revision` that of the first page. */
 async function list(store: StoreService, local: LocalState, context: RequestContext): Promise<BufferedResponse> {
   const { caller, deadline, signal, target } = context;
   const { query } = target;
@@ -93,8 +93,8 @@ function lastKeyOf(query: URLSearchParams): Buffer | undefined {
 }
 
 /**
- * In a query, a plus sign that is not percent-encoded stands for a space.
- * @throws {HttpError} for what is no base64, of which Node would read a part
+ * Decodes a base64 query parameter, in which an unescaped plus sign arrives as a space.
+ * @throws {HttpError} for invalid base64, which Node would decode in part
  */
 function bytesIn(base64: string): Buffer {
   const bytes = Buffer.from(base64.replaceAll(" ", "+"), "base64");
@@ -151,8 +151,9 @@ function sinceOf(context: RequestContext): number {
 }
 
 /**
- * That of the whole cluster, if this node learns it in time. Another node may be ahead of this one. But if nobody has the revision that
- * a client has seen, the cluster was restored from a backup, and the client would wait for changes that have other numbers now.
+ * The cluster's latest revision, if this node learns it in time. Another node may be ahead of this one. But if no node
+ * has the revision that a client has seen, the cluster was restored from a backup, and the client would wait for
+ * changes that have other numbers now.
  */
 async function latestRevision(
   store: StoreService,
@@ -206,7 +207,7 @@ function* textsOf(message: WatchMessage): Generator<string> {
   else yield `event: forbidden\ndata: ${JSON.stringify({ message: message.error.message })}\n\n`;
 }
 
-/** Only the last event of a revision has an id: a client that reconnects after a part of it gets all of it again. */
+/** Formats server-sent events. Only a revision's last event has an id, so a reconnect repeats a partial revision. */
 function* eventTexts(events: readonly WatchEvent[]): Generator<string> {
   let last: WatchEvent | undefined;
   for (const event of events) {
@@ -223,7 +224,7 @@ function* eventText({ kind, kv }: WatchEvent, hasId: boolean): Generator<string>
   yield "\n\n";
 }
 
-/** The client has to list the keys again. */
+/** The event that says that history was compacted, so the client has to list the keys again. */
 function compacted(revision: number): string {
   return `event: compacted\ndata: ${JSON.stringify({ revision })}\n\n`;
 }

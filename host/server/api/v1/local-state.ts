@@ -20,7 +20,7 @@ export class LocalState {
     return kind.checkFeature("revisions") === undefined && !store.isReady;
   }
 
-  /** How far the node has applied, and how long ago it heard from a leader. Ask before you read. */
+  /** Headers that say how far the node has applied, and when it heard from a leader. Call this before the read. */
   headers(): Record<string, string> {
     const { node } = this.options;
     const { applied, commit, leader, role, term } = node.status;

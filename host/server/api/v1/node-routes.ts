@@ -14,7 +14,7 @@ import type { Handler, Route, RouteAccess } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
 
-/** The sources of the numbers. */
+/** The parts of a node from which its status and metrics are read. */
 export interface NodeSources {
   status(): NodeStatus;
   transport(): TransportStats;
@@ -36,9 +36,9 @@ const PROBE_PARAMETERS = ["verbose", "exclude"];
 
 /** The response to `GET /v1/status`. */
 export interface StatusBody extends NodeStatus {
-  /** 16 hexadecimal digits after 0x. */
+  /** The cluster's id, as 0x and 16 hexadecimal digits. */
   readonly cluster: string;
-  /** The cluster's drawn identity, in the same form; left out until this node has learned it. */
+  /** The cluster's random identity, as 0x and 16 hexadecimal digits. Undefined until this node has learned it. */
   readonly identity: string | undefined;
   /** The members known to this node. */
   readonly members: readonly MemberBody[];

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Seen from host/server/api/v1/ of the sources, and from dist/host/server/api/v1/ of the package. */
+/** Where the page may be: relative to host/server/api/v1/ in the sources, and to dist/host/server/api/v1/. */
 const CANDIDATES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
 const INDEX = "index.html";
 

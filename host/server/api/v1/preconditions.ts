@@ -11,7 +11,7 @@ import { type BufferedResponse, errorResponse } from "../../../http/response.js"
 import type { KvCompare } from "../../../kv/command.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 
-/** The index in a response that identifies the value. */
+/** The response header with the index of the log entry that last set the key. */
 export const MOD_INDEX_HEADER = "metalraft-mod-index";
 const LIST = /^(?:[ \t]*(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"[ \t]*(?:,|$))+$/;
 const TAGS = /(W\/)?"([^"]*)"/g;
@@ -20,10 +20,10 @@ export function entityTag(modIndex: number | string): string {
   return `"${modIndex}"`;
 }
 
-/** The values that a header names: any, or those that these entries set. */
+/** The entity tags in a header: "any" for `*`, or else the log indexes that it lists. */
 type Tags = "any" | readonly number[];
 
-/** Ignores tags that no key can have, and weak ones where only strong ones count. */
+/** Parses a header's entity tags. Ignores tags that no key can have, and weak tags where only strong ones count. */
 function tagsOf(context: Pick<RequestContext, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
   const text = context.header(name)?.trim();
   if (text === undefined) return undefined;
@@ -54,7 +54,7 @@ export function comparisonsOf(context: Pick<RequestContext, "header">, key: stri
   return compare;
 }
 
-/** Every release and every board can compare with one tag. */
+/** The comparison for a list of tags. A single tag uses `modIndex`, which every release and board understands. */
 function isOneOf(key: string, modIndexes: readonly number[]): KvCompare {
   const [modIndex = 0] = modIndexes;
   return modIndexes.length === 1 ? { kind: "modIndex", key, modIndex } : { kind: "modIndexIn", key, modIndexes };
@@ -73,7 +73,7 @@ export function conditionalRead(context: RequestContext, response: BufferedRespo
   return { status: 304, headers, body: "" };
 }
 
-/** 412: nothing changed. */
+/** The 412 error for a precondition that does not hold. */
 export function preconditionFailed(headers: Readonly<Record<string, string>> = {}): HttpError {
   const message = "the key is not as If-Match or If-None-Match asks: read it again, and decide anew";
   return new HttpError(412, "precondition failed", message, true, headers);

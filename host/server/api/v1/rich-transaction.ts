@@ -25,7 +25,7 @@ import { describeIssue } from "../../net/http/json-error.js";
 import { entryTexts } from "./entry-json.js";
 import { base64, newKey as newKeyText, text } from "./txn-json.js";
 
-/** Clients of etcd may have written longer keys than can be written here. */
+/** The schema of a key. It has no length limit, because etcd's clients may have written longer keys. */
 const key = text;
 const newKey = v.pipe(
   newKeyText,
@@ -70,11 +70,11 @@ const transaction = v.strictObject({
   else: operations,
 });
 
-/** Fields that only these transactions have, at any level. */
+/** Matches the fields that only rich transactions have, at any level. */
 const RICH = /"(?:else|get|list|lease|prefix|revision)"\s*:/;
 
 /**
- * The transaction in a body; undefined if it is one of the first release, or none at all.
+ * Parses a rich transaction. Returns undefined for a simple one (txn-json.ts), or a body that is no transaction.
  * @throws {Error}
  */
 export function richTransaction(body: Uint8Array): TxnRequest | undefined {
@@ -90,7 +90,7 @@ export function richTransaction(body: Uint8Array): TxnRequest | undefined {
 }
 
 /**
- * The request of a transaction, whether or not it has fields of its own.
+ * Converts a transaction's JSON, rich or simple, into a store request.
  * @throws {Error}
  */
 export function requestIn(json: unknown): TxnRequest {
@@ -126,7 +126,7 @@ function rangeOf(prefix: Uint8Array): KeyRange {
   return prefix.length === 0 ? { key: NO_END, end: NO_END } : { key: prefix, end: prefixEnd(prefix) };
 }
 
-/** The results as JSON, in short texts. */
+/** The JSON of the results, as a sequence of short strings. */
 export function* resultJson({ results, succeeded }: TxnResult, request: TxnRequest, at: number): Generator<string> {
   const done = succeeded ? request.success : request.failure;
   yield `{"revision":${at},"succeeded":${succeeded},"results":[`;

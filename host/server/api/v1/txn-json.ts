@@ -28,11 +28,11 @@ function keyUpTo(bytes: number) {
   );
 }
 
-/** A key that may be written. */
+/** The schema of a key to write, whose length is limited. */
 export const newKey = keyUpTo(MAX_KEY_BYTES);
-/** A key that may be there. */
+/** The schema of a key that may already exist, and so may have any length. */
 const key = keyUpTo(ANY_LENGTH);
-/** As bytes. */
+/** The schema of a text value, which it converts to UTF-8 bytes. */
 export const text = v.pipe(
   v.string(),
   v.check((value) => Buffer.from(value, "utf8").toString("utf8") === value, "the text is not well-formed Unicode"),
@@ -89,7 +89,7 @@ export function parseTransaction(body: Uint8Array): Transaction {
   return { compare: compare.map(toCompare), then: then.map(toOperation) };
 }
 
-/** Whether a key is longer than those that can be written here, and so than a command can name. */
+/** Whether a transaction names a key above `MAX_KEY_BYTES`, which a command cannot hold. */
 export function hasLongKey({ compare, then }: Transaction): boolean {
   return [...compare, ...then].some(({ key }) => Buffer.byteLength(key) > MAX_KEY_BYTES);
 }

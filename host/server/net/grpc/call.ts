@@ -3,7 +3,7 @@
 import type { Caller } from "../caller.js";
 import type { RpcError } from "./status.js";
 
-/** The reason of every signal. Otherwise each would make an error with a stack trace, and many calls may end at once. */
+/** The shared abort reason of all calls. Otherwise each would create an error with a stack trace, which is slow. */
 const ENDED = new DOMException("the call is over", "AbortError");
 
 export interface CallOptions {
@@ -12,7 +12,7 @@ export interface CallOptions {
   /** The client wants no response from a node that knows no leader. */
   readonly requiresLeader: boolean;
   readonly caller: Caller;
-  /** It closes when the client disconnects. */
+  /** The call's response, which closes when the client disconnects. */
   readonly response: { readonly closed: boolean; once(event: "close", listener: () => void): unknown };
 }
 
@@ -42,7 +42,7 @@ export class Call {
     return this.#controller.signal;
   }
 
-  /** Why it was ended early; undefined if the client disconnected. */
+  /** Why the call was ended early; undefined if the client disconnected. */
   get reason(): RpcError | undefined {
     return this.#reason;
   }

@@ -15,7 +15,7 @@ export function checkTimeout({ "grpc-timeout": text }: IncomingHttpHeaders): str
   return text === undefined || TIMEOUT.test(String(text)) ? undefined : `grpc: malformed grpc-timeout: ${text}`;
 }
 
-/** In ms; undefined for none. */
+/** The timeout in a `grpc-timeout` header, in ms; undefined for none. */
 export function timeoutOf({ "grpc-timeout": text }: IncomingHttpHeaders): number | undefined {
   const [, digits, unit = ""] = TIMEOUT.exec(String(text)) ?? [];
   const timeout = Number(digits) * (UNITS_MS[unit] ?? 0);

@@ -15,7 +15,7 @@ import { Code, RpcError } from "./status.js";
 const HEAD_BYTES = 5;
 const NO_BYTES = new Uint8Array(0);
 const MAX_LENGTH = 2 ** 32 - 1;
-/** Short copies are written in pieces of about this length. */
+/** The frames of a short fan-out message are written in pieces of about this length. */
 const PIECE_BYTES = 12 << 10;
 
 export function frameOf<Type extends DescMessage>(type: Type, message: DraftOf<Type>): Uint8Array {
@@ -24,7 +24,7 @@ export function frameOf<Type extends DescMessage>(type: Type, message: DraftOf<T
 }
 
 /**
- * The same for a long message, in pieces that are made in several time slices.
+ * The frame of a long message, in pieces. It is encoded over several time slices.
  * @throws {RpcError} if it is too long for a frame
  */
 export async function piecesOfFrame(
@@ -66,7 +66,7 @@ function framed(binary: LongBinary, first: Uint8Array = NO_BYTES): Iterable<Uint
   return pieces();
 }
 
-/** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */
+/** The frames of a fan-out, several in each piece. Pieces are made on demand, so a slow client costs little memory. */
 export function* framesOf(type: DescMessage, fanOut: FanOut<Fields>): Generator<Uint8Array> {
   const common = encode(type, fanOut.common);
   const count = Math.ceil(PIECE_BYTES / (HEAD_BYTES + common.length));

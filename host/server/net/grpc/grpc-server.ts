@@ -23,16 +23,16 @@ export interface GrpcServerOptions {
   readonly maxMessageBytes: number;
   /** The status for an error of a handler. */
   readonly errorOf: (error: unknown) => RpcError;
-  /** The total for all that is held for clients. */
+  /** The memory budget that all clients share. */
   readonly budget?: MemoryBudget | undefined;
   readonly runtime?: ServerRuntime | undefined;
-  /** Limits the calls that one address may make. */
+  /** Limits the rate of calls from each address. */
   readonly rates?: RateLimiter | undefined;
-  /** The rate limiter refused a call. */
+  /** Called when the rate limiter refuses a call. */
   readonly onTooMany?: (() => void) | undefined;
   /** Traces unary calls. */
   readonly tracer?: Tracer | undefined;
-  /** A unary call has ended. */
+  /** Called when a unary call has ended. */
   readonly onResponded?: ((path: string, code: Code, seconds: number) => void) | undefined;
 }
 
@@ -108,7 +108,7 @@ export class GrpcServer {
     }
   }
 
-  /** The request is charged for as long as its handler holds it, even if the client has gone. */
+  /** Runs a unary call. Its request is charged to the budget while the handler holds it, even if the client is gone. */
   async #run({ request, run }: Unary, stream: GrpcStream, call: Call) {
     try {
       const message = decode(request, await stream.onlyMessage(this.#options.maxMessageBytes));
@@ -149,7 +149,7 @@ export class GrpcServer {
   }
 
   /**
-   * The timer may not have fired yet.
+   * Checks a call's deadline by the clock, because its timer may not have fired yet.
    * @throws {RpcError}
    */
   #checkDeadline({ deadline }: Call): void {

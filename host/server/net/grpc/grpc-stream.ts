@@ -64,7 +64,7 @@ export class GrpcStream {
     return only;
   }
 
-  /** The request's messages are no longer needed. */
+  /** Returns the memory of the request's messages to the budget. */
   release(): void {
     this.#inbox.release();
   }
@@ -202,8 +202,8 @@ function readError({ error, message }: HttpError): RpcError {
 }
 
 /**
- * The message has "%" and all but printable ASCII percent-encoded, and nothing else: grpc-js would leave an encoded colon
- * as it is, and clients tell etcd's errors by their texts.
+ * The trailers for a status. Only "%" and characters other than printable ASCII are percent-encoded: grpc-js would not
+ * decode a colon, and clients recognize etcd's errors by their texts.
  */
 function trailersOf({ code, message }: Status): Record<string, string> {
   if (message === "") return { "grpc-status": `${code}` };

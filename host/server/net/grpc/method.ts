@@ -10,8 +10,8 @@ import type { Call } from "./call.js";
  */
 export class FanOut<Response> {
   /**
-   * @param common all fields but that one
-   * @param field its name
+   * @param common the fields that all responses share
+   * @param field the name of the field that differs
    * @param values its value in each response. They are removed as they are sent: a waiting stream still holds its last response
    */
   constructor(
@@ -45,13 +45,13 @@ export type Streaming = (requests: AsyncIterable<unknown>, call: Call) => AsyncI
 
 /** A method with its handler, for the transports. */
 export type Method = {
-  /** As gRPC names it: "/package.Service/Method". */
+  /** The method's gRPC path: "/package.Service/Method". */
   readonly path: string;
   readonly request: DescMessage;
   readonly response: DescMessage;
 } & (
   | { readonly kind: "unary"; readonly run: Unary }
-  /** Any number of responses; perhaps also of requests. */
+  /** A streaming method, with any number of responses, and perhaps of requests. */
   | { readonly kind: "streaming"; readonly run: Streaming }
 );
 

@@ -21,7 +21,7 @@ export const Code = {
 } as const;
 export type Code = (typeof Code)[keyof typeof Code];
 
-/** The status that an outcome has over HTTP. */
+/** The HTTP status for each gRPC status code. */
 export const HTTP_STATUS: Readonly<Record<Code, number>> = {
   [Code.OK]: 200,
   [Code.CANCELLED]: 499,
@@ -42,15 +42,15 @@ export const HTTP_STATUS: Readonly<Record<Code, number>> = {
   [Code.UNAUTHENTICATED]: 401,
 };
 
-/** A call that does not end with {@link Code.OK}. */
+/** The error of a gRPC call that does not end with {@link Code.OK}. */
 export class RpcError extends Error {
   override readonly name = "RpcError";
 
   constructor(
     readonly code: Code,
-    /** Clients tell errors apart by it. */
+    /** The status message, by which clients tell errors apart. */
     message: string,
-    /** The exact error, where many mistakes have the same message. */
+    /** The exact cause, where many mistakes share one message. */
     readonly reason?: string,
   ) {
     super(message);

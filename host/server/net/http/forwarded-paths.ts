@@ -1,14 +1,14 @@
 /** Paths that only other nodes of the cluster use. */
 
-/** Puts a request of the store into the log. */
+/** The path at which the leader puts a store request into the log. */
 export const REQUESTS_PATH = "/v1/store/requests";
-/** Whether somebody may look, or, with `role=root`, administer: for nodes that do not know the users. */
+/** The path that authorizes a caller (`role=root`: as administrator) for a node that does not know the users. */
 export const ACCESS_PATH = "/v1/store/access";
-/** A POST has a member record that there may be users. A GET asks the leader whether such a record may be deleted. */
+/** The path of the record of users. A POST has a member make it, and a GET asks the leader if it may be deleted. */
 export const USERS_PATH = "/v1/store/users";
-/** The seconds that the lease with the `id` has left on the leader's clock. */
+/** The path that reports the seconds that the lease `id` has left on the leader's clock. */
 export const LEASE_PATH = "/v1/store/lease";
-/** The cluster version that a node understands. */
+/** The path that reports the cluster version that a node supports. */
 export const VERSION_PATH = "/v1/store/level";
-/** Whether the node with the `id` belongs to the cluster: for nodes that hear from nobody. */
+/** The path that reports whether the node `id` belongs to the cluster, for nodes that hear from nobody. */
 export const MEMBER_PATH = "/v1/store/member";

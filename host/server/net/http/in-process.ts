@@ -27,7 +27,7 @@ export interface LocalResponse {
   readonly body: Buffer;
 }
 
-/** Resolves when the response has ended. Rejects if either side breaks it off. */
+/** Sends a request to a handler without a socket. Resolves when the response ends; rejects if either side aborts. */
 export function requestInProcess(
   handler: RequestHandler,
   request: LocalRequest,

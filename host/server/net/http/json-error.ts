@@ -12,7 +12,7 @@ export function describeIssue(issue: Issue): string {
   return path === "" ? message : `${path}: ${message}`;
 }
 
-/** Of several forms, one may fit but for a value. That says more than the list of all forms. */
+/** For a union, the issue of the form that fits except for a value. That says more than a list of all forms. */
 function wrongValueIn({ issues, type }: Issue): Issue | undefined {
   return type === "union" ? issues?.find(({ kind }) => kind === "validation") : undefined;
 }

@@ -25,7 +25,7 @@ export class RequestContext {
   /** Path and query as received. */
   readonly url: string;
   readonly target: Target;
-  /** Id of the node that forwarded it; undefined if it came from a client. */
+  /** The id of the node that forwarded the request; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
   /** The credentials that the client presents. */
   readonly caller: Caller;
@@ -39,7 +39,7 @@ export class RequestContext {
 
   constructor(
     readonly request: HttpRequest,
-    /** Closed when the client disconnects. */
+    /** The response, which closes when the client disconnects. */
     readonly response: HttpResponse,
     { admit, budget, runtime = SYSTEM_RUNTIME, timeout }: RequestContextOptions,
   ) {
@@ -128,13 +128,13 @@ export class RequestContext {
     return Buffer.concat((await this.#body.read(limits)).splice(0));
   }
 
-  /** The body is no longer needed. Call it before the response waits for room, which the bodies may take. */
+  /** Returns the body's memory to the budget. Call it before the response waits for room, which bodies may take. */
   end(): void {
     this.#body.release();
   }
 }
 
-/** A node that forwards a request waits no longer than it says. */
+/** Parses the timeout that a forwarding node states, in ms; infinite if there is none. */
 function statedTimeout(stated: string | undefined): number {
   return stated !== undefined && /^\d{1,9}$/.test(stated) ? Number(stated) : Number.POSITIVE_INFINITY;
 }

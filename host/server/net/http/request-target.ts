@@ -10,12 +10,12 @@ export const CONSISTENCIES = ["linearizable", "lease", "local"] as const;
 export type Consistency = (typeof CONSISTENCIES)[number];
 
 export interface Target {
-  /** Still percent-encoded. */
+  /** The path, still percent-encoded. */
   readonly path: string;
   readonly query: URLSearchParams;
 }
 
-/** Shared by all requests without one: nobody changes it. */
+/** The empty query, shared by all requests without one. It must not be changed. */
 const NO_QUERY = new URLSearchParams();
 
 export function splitTarget(url: string): Target {
@@ -26,7 +26,7 @@ export function splitTarget(url: string): Target {
 
 /**
  * The key in the path of a request for one key.
- * @param max its longest form, in bytes
+ * @param max the key's maximum length, in bytes
  * @throws {HttpError} if it is not a valid key
  */
 export function keyOf(path: string, max = MAX_KEY_BYTES): string {
@@ -41,12 +41,12 @@ export function keyOf(path: string, max = MAX_KEY_BYTES): string {
   return key;
 }
 
-/** For keys that are read: clients of etcd may have written longer ones than can be written here. */
+/** No limit on a key's length, for reads: etcd's clients may have written longer keys than `/v1` allows. */
 export const ANY_LENGTH = Number.POSITIVE_INFINITY;
 
 /**
  * Checks a key. Returns the error message, or undefined.
- * @param max its longest form, in bytes
+ * @param max the key's maximum length, in bytes
  */
 export function checkKey(key: string, max = MAX_KEY_BYTES): string | undefined {
   // Half a surrogate pair has no UTF-8 form, so it would be stored as a different key.
@@ -80,7 +80,7 @@ export function consistencyOf(query: URLSearchParams): Consistency {
   return known;
 }
 
-/** Refuses parameters other than these: a mistyped one must not count as missing, nor a second one as the first. */
+/** Refuses unknown and repeated query parameters, so that a mistyped one is not silently ignored. */
 export function expectParameters(query: URLSearchParams, known: readonly string[]): void {
   if (query === NO_QUERY) return;
   for (const name of query.keys()) {

@@ -10,9 +10,9 @@ export type Handler = (context: RequestContext) => Promise<BufferedResponse> | B
 
 /** The users who may use a resource, if the cluster has users. */
 export type RouteAccess =
-  /** Also those who do not log in. */
+  /** All callers, including those that do not log in. */
   | "everybody"
-  /** All users may look; what changes something takes the role root. */
+  /** Every user may read. Changes require the role root. */
   | "users"
   /** The store decides, by the keys that a request is about. */
   | "store";
@@ -22,9 +22,9 @@ export interface Route {
   readonly name: string;
   /** A path, or the common beginning of all its paths if it ends in a slash; "/" is only itself. */
   readonly path: string;
-  /** A handler of GET also answers HEAD. */
+  /** The handler of each HTTP method. That of GET also serves HEAD. */
   readonly methods: Readonly<Partial<Record<string, Handler>>>;
-  /** Left out: only those with the role root. */
+  /** The users who may use the route. By default, only those with the role root. */
   readonly access?: RouteAccess;
   /**
    * Whether writes here support If-Match and If-None-Match; elsewhere these are refused, because they would be

@@ -153,7 +153,7 @@ class Http1Connection {
     if (now - this.#since >= (current === undefined ? headers : request)) this.fail(tooSlow());
   }
 
-  /** A request cannot be read to its end. If only its body is broken, its handler responds, having done nothing. */
+  /** Handles a request that cannot be read to its end. If only the body is broken, its handler sends the error. */
   fail(error: HttpError): void {
     const current = this.#current;
     if (this.#hasFailed) return;
@@ -167,7 +167,7 @@ class Http1Connection {
     else current.request.body?.fail(error);
   }
 
-  /** Node has no response object for such a request. */
+  /** Writes an error straight to the socket, for a request for which Node has no response object. */
   #refuse(error: HttpError): void {
     const { socket } = this;
     this.#hasFailed = true;

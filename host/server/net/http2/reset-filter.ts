@@ -21,7 +21,7 @@ const [HEADERS, RST_STREAM, CONTINUATION] = [1, 3, 9];
 const END_HEADERS = 4;
 
 export class ResetFilter {
-  /** The beginning of a frame header. */
+  /** The bytes of a frame header that has arrived only in part. */
   #partial: Buffer = Buffer.alloc(0);
   /** Bytes up to the next frame header, and whether they are dropped. */
   #remaining = PREFACE_BYTES;
@@ -65,7 +65,7 @@ export class ResetFilter {
   }
 }
 
-/** The connection as Node gets to see it. */
+/** Wraps a connection in a stream without the client's RST_STREAM frames, and reports each to `onReset`. */
 export function withoutResets(socket: Socket, onReset: (stream: number) => void): Duplex {
   const resets = new ResetFilter(onReset);
   const filtered = new Duplex({

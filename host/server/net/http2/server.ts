@@ -20,21 +20,21 @@ export const MAX_STREAMS = 10_000;
 /** Streams that may close before their response begins, within {@link CANCELLED_MS}: each was work for nothing. */
 export const MAX_CANCELLED = 10_000;
 const CANCELLED_MS = 10_000;
-/** Bytes that a client may send ahead on all streams. */
+/** The flow-control window of a connection: the bytes that a client may send ahead on all streams. */
 const CONNECTION_WINDOW = 4 << 20;
 const UNLIMITED = 2 ** 31 - 1;
 
-/** Tokens may be long. */
+/** The HTTP/2 settings. The header limit is high, because tokens may be long. */
 const SETTINGS = { maxConcurrentStreams: MAX_STREAMS, maxHeaderListSize: 64 << 10 };
 const SESSION_OPTIONS = {
-  /** MB, mostly of responses that the client does not read. Beyond it, further requests are refused. */
+  /** The limit in MB, mostly for responses that the client does not read. Beyond it, requests are refused. */
   maxSessionMemory: 256,
   // Node's own limit also counts streams that have been answered, and Go's client cancels one for each renewal of a lease.
   streamResetBurst: UNLIMITED,
   streamResetRate: UNLIMITED,
 };
 
-/** Takes gRPC calls. */
+/** A handler of gRPC calls. */
 export type CallHandler = (request: Http2Request, response: Http2Response) => void;
 
 export interface Http2ServerOptions extends ClientResources {
@@ -42,7 +42,7 @@ export interface Http2ServerOptions extends ClientResources {
   readonly onRequest: RequestHandler;
   /** The handler of a connection's calls. Without one, they are plain requests. */
   readonly callsOf: (socket: Socket) => CallHandler | undefined;
-  /** A handler has thrown. */
+  /** Called when a handler has thrown. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -166,7 +166,7 @@ class Http2Connection {
     if (++this.#cancelled.count === MAX_CANCELLED + 1) this.#calmDown();
   }
 
-  /** gRPC clients keep their connections, also before their first call. */
+  /** Arranges for an idle connection to close, unless it is a gRPC client's: those keep theirs, even if unused. */
   #becameIdle(): void {
     if (this.#isClosing) this.#linger();
     else if (this.#calls === undefined && !this.socket.destroyed) {
@@ -180,7 +180,7 @@ class Http2Connection {
     this.#linger();
   }
 
-  /** Node waits for the client to close its side, which it may never do. */
+  /** Destroys the socket after a while: Node waits for the client to close its side, which it may never do. */
   #linger(): void {
     if (!this.socket.destroyed) setTimeout(() => this.socket.destroy(), LINGER_MS).unref();
   }

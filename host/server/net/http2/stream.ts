@@ -81,7 +81,7 @@ export class Http2Body implements BodyReader {
     stream.on("aborted", drop).on("close", drop);
   }
 
-  /** Whether the client has sent all of it. */
+  /** Whether the client has sent the whole body. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
@@ -140,10 +140,10 @@ export class Http2Body implements BodyReader {
   }
 }
 
-/** Shared, because every stream closes, and an error with a stack trace is expensive. */
+/** The error for a closed stream. It is shared, because an error with a stack trace is expensive. */
 const CLOSED = cutShort();
 
-/** After the client has disconnected, all methods do nothing. */
+/** The response on an HTTP/2 stream. After the client has disconnected, all methods do nothing. */
 export class Http2Response extends Outbox implements HttpResponse {
   readonly slicer = TIME_SLICER;
   readonly #stream: ServerHttp2Stream;
@@ -210,12 +210,12 @@ export class Http2Response extends Outbox implements HttpResponse {
     destroySoon(this.#stream, new Error("the response was broken off"));
   }
 
-  /** Node ends the response to HEAD, and a 304, by itself. */
+  /** Whether the body can be written. Node ends the response to HEAD, and a 304, by itself. */
   get #isWritable(): boolean {
     return !this.closed && !this.#stream.writableEnded;
   }
 
-  /** A client that has its response need not send the rest of its request (RFC 9113, 8.1). */
+  /** Finishes the stream. A client that has its response need not send the rest of its request (RFC 9113, 8.1). */
   #finish(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

@@ -16,10 +16,10 @@ import {
 import { reasonOf } from "../../../base/fs-errors.js";
 import { DecodeError, type DraftOf, is64Bit, MAX_DEPTH, messageOf } from "./codec.js";
 
-/** Escapes, quotes, and number literals. */
+/** Matches the escapes, quotes and number literals in JSON. */
 const TOKENS = /\\.|"|-?\d[\d.eE+-]*/gs;
 const LONG_INTEGER = /^-?[1-9]\d{15,}$/;
-/** Both alphabets, with or without padding and line breaks. The library would also take padding in the middle. */
+/** Base64 in either alphabet, with optional padding and line breaks. The library would allow padding inside. */
 const BASE64 = /^[\w+/\r\n-]*(?:=[\r\n]*){0,2}$/;
 
 export function encodeJson<Type extends DescMessage>(type: Type, draft: DraftOf<Type>): JsonObject {
@@ -27,7 +27,7 @@ export function encodeJson<Type extends DescMessage>(type: Type, draft: DraftOf<
 }
 
 /**
- * An empty text is a message without fields. Unknown fields are dropped.
+ * Decodes a message from JSON. An empty text is a message without fields, and unknown fields are dropped.
  * @throws {DecodeError} if the text is not such a message
  */
 export function decodeJson<Type extends DescMessage>(type: Type, text: string): MessageShape<Type> {
@@ -40,7 +40,7 @@ export function decodeJson<Type extends DescMessage>(type: Type, text: string): 
   }
 }
 
-/** `JSON.parse` would round them to a double. */
+/** Puts long integer literals in quotes, because `JSON.parse` would round them to a double. */
 function quoteLongIntegers(text: string): string {
   if (!/\d{16}/.test(text)) return text;
   let isInString = false;
@@ -77,7 +77,7 @@ function checkValue(field: DescField, value: JsonValue, depth: number): void {
   }
 }
 
-/** The form that a scalar should have; undefined if it has it. */
+/** Describes the form that a scalar field expects, if the value does not have it; otherwise undefined. */
 function missedForm(field: DescField, value: JsonValue): string | undefined {
   const isText = typeof value === "string";
   if (field.scalar === ScalarType.BYTES) return isText && BASE64.test(value) ? undefined : "in base64";

@@ -5,7 +5,7 @@ import type { TimeSlicer } from "../../../base/time-slicer.js";
 import { encode, type Fields } from "./codec.js";
 import { partsOf } from "./parts.js";
 
-/** A longer message is encoded twice, for its length and while it is sent, so that it takes no memory. */
+/** A message longer than this is not kept in memory, but encoded twice: for its length, and while it is sent. */
 export const KEPT_BYTES = 32 << 20;
 
 /** A long value is written in slices of this size, so that its reader's progress shows. */
@@ -13,7 +13,7 @@ const SLICE_BYTES = 128 << 10;
 
 export interface LongBinary {
   readonly length: number;
-  /** Each piece takes a fraction of a millisecond to make. Every call starts again from the first one. */
+  /** The encoded bytes from the beginning, in pieces that each take a fraction of a millisecond to make. */
   pieces(): Iterable<Uint8Array>;
 }
 
@@ -29,7 +29,7 @@ export interface LongBinaryOptions {
   readonly slicer: TimeSlicer;
   /** Whether this many encoded bytes may be kept until they are sent; by default, yes. */
   readonly mayKeep?: (bytes: number) => boolean;
-  /** They are not kept after all. */
+  /** Called if the encoded bytes are not kept after all. */
   readonly onDropped?: () => void;
 }
 

@@ -9,18 +9,18 @@ import { type Fields, isDelimited } from "./codec.js";
 
 /** Weights are in bytes. Writing a message or an item takes about as long as writing this many bytes. */
 const ITEM_WEIGHT = 512;
-/** A message that weighs more is long. */
+/** A message whose weight, an estimate of its encoding cost in bytes, exceeds this counts as long. */
 const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
 /** The memory of an item in a result of the store. Its key and value stay in the store. */
 const ITEM_BYTES = 64;
-/** A longer list is not searched for its longest value, and is taken to have the longest that the store accepts. */
+/** A list longer than this is not searched for its longest value, but assumed to have the longest possible one. */
 const MAX_SEARCHED_ITEMS = 1024;
 const MAX_VALUE_BYTES = 2 << 20;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
 
 export type Part =
-  /** Short fields. */
+  /** A group of short fields, which are encoded together. */
   | { readonly kind: "fields"; readonly fields: Fields }
   /** The next items of a long list, as the only field. */
   | { readonly kind: "items"; readonly field: DescField; readonly fields: Fields }
@@ -57,7 +57,7 @@ function longestValue({ fields }: DescMessage, message: Fields): number {
   return longest;
 }
 
-/** The items of long lists count as one each, so that counting takes no time. */
+/** Estimates the number of items in a message. Those of long lists count as one each, so that counting is fast. */
 function countItems({ fields }: DescMessage, message: Fields): number {
   let count = 1;
   for (const field of fields) {
@@ -112,7 +112,7 @@ function* partsOfList(field: DescField, list: Iterable<unknown>): Generator<Part
   if (items.length > 0) yield part();
 }
 
-/** Stops counting once the weight is above `max`, as the functions below do. */
+/** Estimates a message's encoding cost, in bytes. It stops counting once the weight is above `max`. */
 function messageWeight({ fields }: DescMessage, message: Fields, max: number): number {
   // The store's entries state their size, because reading their key and value copies them.
   const { dataBytes } = message;

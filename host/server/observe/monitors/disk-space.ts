@@ -7,10 +7,10 @@ import { PeriodicMonitor } from "./periodic-monitor.js";
 const LOOK_MS = 60_000;
 /** The part of the disk that has to be free. */
 const MIN_FREE = 0.1;
-/** And what has to be free before it is mentioned again. */
+/** The part of the disk that has to be free again before the warning can be repeated. */
 const ENOUGH_FREE = 0.15;
 
-/** In bytes. */
+/** The free space and the size of a disk, in bytes. */
 export interface DiskSpace {
   readonly free: number;
   readonly size: number;
@@ -35,7 +35,7 @@ export class DiskSpaceMonitor extends PeriodicMonitor {
     super.start(runtime);
   }
 
-  /** Never rejects. */
+  /** Measures the disk, and reports it if it is nearly full. Never rejects. */
   async look(): Promise<void> {
     // Some file systems do not tell.
     const space = await this.#options.measure().catch(() => undefined);
@@ -50,7 +50,7 @@ export class DiskSpaceMonitor extends PeriodicMonitor {
   }
 }
 
-/** The disk that a directory is on. */
+/** Measures the disk that a directory is on. */
 export async function diskSpaceOf(directory: string): Promise<DiskSpace> {
   const { bavail, blocks, bsize } = await statfs(directory);
   return { free: bavail * bsize, size: blocks * bsize };

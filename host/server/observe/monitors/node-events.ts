@@ -22,10 +22,10 @@ const SLOW_SYNC_INTERVAL_MS = 60_000;
 /** Codes of the system for a disk without room. */
 const FULL = ["ENOSPC", "EDQUOT"];
 
-/** Connections come and go; only the lasting state of one is an event. */
+/** The notices that are not logged, because connections come and go. Only a lasting loss is logged. */
 const PASSING: readonly Notice["kind"][] = ["connected", "disconnected", "connect-failed"];
 
-/** Peers whose reason is kept: more than a cluster has. */
+/** The maximum number of peers whose last connection error is kept: more than a cluster has. */
 const MAX_REASONS = 64;
 
 export interface NodeEventsOptions {
@@ -69,12 +69,12 @@ export class NodeEvents {
     this.#say("info", "leader-changed", { leader, term, ...this.#cause("leader") }, text);
   }
 
-  /** Before it stops, this leader has handed over to another node. */
+  /** Logs that this leader handed over to another node before stopping. */
   transferred(leader: number, ms: number): void {
     this.#say("info", "leadership-transferred", { leader, ms: Math.round(ms) }, "transferred leadership");
   }
 
-  /** Another configuration is in effect. */
+  /** Logs how the members differ from those of the previous configuration. */
   configuration({ joint, members }: ConfigurationInfo): void {
     const before = this.#members;
     if (before === undefined) return;
@@ -95,7 +95,7 @@ export class NodeEvents {
     this.#say("warn", "users-unrecorded", { members }, `turning users on without these members: ${consequence}`);
   }
 
-  /** This node no longer belongs to the cluster. */
+  /** Logs that this node was removed from the cluster. */
   removed(): void {
     this.#say(
       "warn",
@@ -105,14 +105,14 @@ export class NodeEvents {
     );
   }
 
-  /** A snapshot is on disk; writing it took so many ms. */
+  /** Logs that a snapshot was written or received, which took `ms` ms. */
   snapshot({ bytes, index }: SnapshotInfo, ms: number, isReceived: boolean): void {
     const what = { index, bytes, ms: Math.round(ms), ...this.#cause("snapshot") };
     if (isReceived) this.#say("info", "snapshot-received", what, "received a snapshot from the leader");
     else this.#say("info", "snapshot-taken", what, "took a snapshot");
   }
 
-  /** A sync of the log took so many ms. */
+  /** Logs a sync of the log if its `duration` in ms is too long. Repeats are rate-limited. */
   synced(duration: number): void {
     if (duration < SLOW_SYNC_MS || this.#isDiskHanging) return;
     const now = performance.now();
@@ -126,12 +126,12 @@ export class NodeEvents {
     this.#say("warn", "disk-slow", { ms: Math.round(duration), ...more }, "the disk is slow: writes wait for it");
   }
 
-  /** The disk has little room left. */
+  /** Logs that the disk is nearly full. */
   nearlyFull({ free, size }: DiskSpace): void {
     this.#say("warn", "disk-nearly-full", { free, size }, "the disk is nearly full: a node whose disk is full stops");
   }
 
-  /** The store takes no more keys. */
+  /** Logs that the store accepts no more keys. */
   storeFull(problem: string): void {
     this.#say("warn", "store-full", {}, problem);
   }
@@ -140,7 +140,7 @@ export class NodeEvents {
     this.#say("info", "store-has-room", {}, "the store has room again");
   }
 
-  /** Something that the node can handle. */
+  /** Logs a notice: a problem after which the node can continue. */
   notice({ kind, message }: NodeNotice, isDiskHanging: boolean): void {
     if (kind !== "disk-hangs") {
       this.#say(NOTICE_LEVELS[kind] ?? "warn", kind, {}, message);
@@ -159,7 +159,7 @@ export class NodeEvents {
     this.#say("warn", TORN_TAIL.kind, { ...torn }, TORN_TAIL.message);
   }
 
-  /** The node cannot continue. */
+  /** Logs the error after which the node cannot continue. */
   failed(error: Error): void {
     const text =
       error instanceof LostDataError
@@ -168,7 +168,7 @@ export class NodeEvents {
     this.#say("fatal", isAboutFullDisk(error) ? "disk-full" : "failed", { err: error }, text);
   }
 
-  /** Something about connections. */
+  /** Logs a notice of the transport, or keeps it as the reason for a later `peerLost`. */
   connection({ kind, message, peer }: Notice): void {
     if (!this.#options.monitorsPeers || peer === undefined || !PASSING.includes(kind)) {
       this.#say("warn", kind, peer === undefined ? {} : { peer }, message);
@@ -181,30 +181,30 @@ export class NodeEvents {
     }
   }
 
-  /** For a while there has been no connection to a member. */
+  /** Logs that there has been no connection to a member for a while. */
   peerLost(peer: number): void {
     const reason = this.#reasons.get(peer);
     this.#say("warn", "peer-lost", { peer, ...(reason === undefined ? {} : { reason }) }, "no connection to a member");
   }
 
-  /** There is a connection to a member that had none. */
+  /** Logs that a member without a connection is connected now. */
   peerConnected(peer: number): void {
     this.#say("info", "peer-connected", { peer }, "connected to a member");
   }
 
-  /** The members look for this node where it is not. */
+  /** Logs that the other members have a wrong address for this node. */
   wrongAddress(configured: string, command: string): void {
     const text = `the other members look for this node at ${configured}, and it is not there: once it leads, nothing can be written through them. Tell them where it is: ${command}`;
     this.#say("warn", "wrong-address", { configured }, text);
   }
 
-  /** @param days that are left */
+  /** @param days the days until the certificates expire */
   certificatesEnd(end: Date, days: number): void {
     const text = `this node's certificates end on ${end.toISOString().slice(0, 10)}: renew them (metalraft certs), or nobody can connect`;
     this.#say("warn", "certificates-end", { days }, text);
   }
 
-  /** The files with certificates or keys have changed. */
+  /** Logs that changed certificate or key files were loaded, or refused. */
   credentials(message: string, isRefused: boolean): void {
     if (isRefused) this.#say("error", "certificates-refused", {}, message);
     else this.#say("info", "certificates-renewed", {}, message);
@@ -229,7 +229,7 @@ function isChanged(before: MemberInfo | undefined, now: MemberInfo): boolean {
   return lasting(before) !== lasting(now) || before.priority !== now.priority || before.address !== now.address;
 }
 
-/** A member's roles, without that of voters while a change has two steps: those that stay have it, too. */
+/** A member's roles without `OUTGOING`, which in a joint configuration the remaining voters have too. */
 function lasting({ roles = MemberRole.VOTER }: MemberInfo): number {
   return roles & ~MemberRole.OUTGOING;
 }

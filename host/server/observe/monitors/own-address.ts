@@ -18,20 +18,20 @@ const statusSchema = v.object({ id: v.number(), cluster: v.string() });
 
 export interface OwnAddressOptions {
   readonly id: number;
-  /** As nodes report it. */
+  /** The cluster's id, in the form in which a node's status reports it. */
   readonly cluster: string;
   readonly listen: SocketAddress;
   readonly http: SocketAddress;
   readonly adminTransport?: AdminTransport;
   /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
   readonly configured: () => string | undefined;
-  /** @param command what corrects the address */
+  /** @param command the command that corrects the address */
   readonly onWrong: (configured: string, command: string) => void;
 }
 
 export class OwnAddressMonitor extends PeriodicMonitor {
   readonly #options: OwnAddressOptions;
-  /** The address at the last look. A change may be on its way, so one look proves nothing. */
+  /** The address at the last check. A change may be in flight, so one check proves nothing. */
   #seen: string | undefined;
   #checked: string | undefined;
 
@@ -81,7 +81,7 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   }
 }
 
-/** Whether this can be the address of the listener there. Host names are not resolved. */
+/** Whether `text` can be the address of a listener that is bound to `listening`. Host names are not resolved. */
 function isAt(listening: SocketAddress, text: string | undefined): boolean {
   const [address] = usable(text ?? null);
   if (address === undefined || address.port !== listening.port) return false;

@@ -6,7 +6,7 @@
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 1000;
-/** Looks in a row without a connection after which a member is lost. */
+/** The number of checks in a row without a connection after which a member counts as lost. */
 const GRACE_CHECKS = 3;
 
 export interface PeerMonitorOptions {
@@ -19,7 +19,7 @@ export interface PeerMonitorOptions {
 }
 
 interface Peer {
-  /** The looks in a row without a connection; 0 while there is one. */
+  /** The number of checks in a row without a connection; 0 while there is one. */
   misses: number;
   reported: "nothing" | "connected" | "lost";
 }

@@ -8,7 +8,7 @@ export abstract class PeriodicMonitor {
   /** @param interval ms between two checks */
   constructor(private readonly interval: number) {}
 
-  /** Never throws. */
+  /** Performs one check. It must not throw. */
   abstract look(): unknown;
 
   start(runtime: ServerRuntime = SYSTEM_RUNTIME): void {

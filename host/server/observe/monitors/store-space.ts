@@ -4,7 +4,7 @@ import type { ServerRuntime } from "../../environment/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 5000;
-/** Looks in a row with room after which it is mentioned: at the limit, keys may come and go. */
+/** Checks in a row that must find room before it is reported: at the limit, keys may come and go. */
 const GRACE_CHECKS = 12;
 
 export interface StoreSpaceMonitorOptions {
@@ -16,7 +16,7 @@ export interface StoreSpaceMonitorOptions {
 
 export class StoreSpaceMonitor extends PeriodicMonitor {
   readonly #options: StoreSpaceMonitorOptions;
-  /** Looks in a row with room. */
+  /** The number of checks in a row that found room. */
   #roomy = GRACE_CHECKS;
 
   constructor(options: StoreSpaceMonitorOptions) {

@@ -12,9 +12,9 @@ import { EVERYTHING, Table } from "../../../kv/mvcc/table.js";
 const LAST_ID = -1n;
 
 export class LeaseTimers {
-  /** By id, when the lease expires and when its timer rings. */
+  /** By lease id, when the lease expires and when its timer fires. */
   readonly #times: Table;
-  /** When each timer rings and its id, without a value. */
+  /** The timers in firing order. Each key is a time and a lease id, and has no value. */
   readonly #order: Table;
 
   constructor(allocator?: Allocator) {
@@ -31,7 +31,7 @@ export class LeaseTimers {
     this.#put(id, due, Math.min(due, before ?? due), before);
   }
 
-  /** Makes the timer ring later, without changing when the lease expires. */
+  /** Makes a lease's timer fire later, without changing when the lease expires. */
   postpone(id: bigint, rings: number): void {
     const timer = this.#timer(id);
     if (timer !== undefined) this.#put(id, timer.due, rings, timer.rings);
@@ -44,7 +44,7 @@ export class LeaseTimers {
     this.#times.delete(packed([id]));
   }
 
-  /** The ids of the timers that ring by a time, the earliest first, some at a time. */
+  /** The ids of the leases whose timers have fired by `now`, earliest first, in batches. */
   *ringing(now: number): Generator<readonly bigint[], void> {
     const { log } = this.#order.history;
     const end = keyAfter(orderKey(now, LAST_ID));

@@ -16,12 +16,12 @@ import { LeaseTimers } from "./lease-timers.js";
 
 /** ms between two checks for expired leases. */
 export const LEASE_TICK_MS = 250;
-/** For how many ms there must have been a leader before a lease ends that was last renewed under an earlier one. */
+/** The grace period: a lease renewed under an earlier leader ends only after this many ms with a leader. */
 export const GRACE_MS = 5000;
 const GRACE_TICKS = GRACE_MS / LEASE_TICK_MS;
 /** ms after which a lease in its grace is checked again. */
 const RECHECK_MS = 1000;
-/** One entry ends at most so many leases, and takes no further lease above so many keys. */
+/** The maximum number of leases that one entry expires, and the number of keys at which it takes no more leases. */
 const LEASES_PER_ENTRY = 100;
 const KEYS_PER_ENTRY = 1000;
 
@@ -35,7 +35,7 @@ export interface LessorOptions {
   readonly leaderTerm: () => number;
   /** Appends a request to this node's own log. Rejects if the node does not lead. */
   readonly propose: (request: StoreRequest) => Promise<unknown>;
-  /** For looking at many leases. */
+  /** Spreads a scan of many leases over several ticks. */
   readonly slicer: TimeSlicer;
 }
 
@@ -56,7 +56,7 @@ export class Lessor {
     this.#timers = this.#newTimers();
   }
 
-  /** An entry was applied. */
+  /** Updates the timers of the changed leases. Call this after an entry was applied. */
   changed(): void {
     const { leases } = this.#options.space();
     const ids = leases.takeChanged();
@@ -70,7 +70,7 @@ export class Lessor {
     }
   }
 
-  /** A snapshot replaced the leases. It does not say when they were renewed, so each gets its whole time. */
+  /** Call this when a snapshot replaced the leases. It has no renewal times, so each lease gets its full TTL. */
   restored(): void {
     this.#timers = this.#newTimers();
     void this.#load(this.#timers, this.#options.now());
@@ -82,7 +82,7 @@ export class Lessor {
     return due === undefined ? undefined : Math.max(0, (due - this.#options.now()) / 1000);
   }
 
-  /** Call this every {@link LEASE_TICK_MS}. */
+  /** Proposes the expiry of overdue leases, if this node leads. Call this every {@link LEASE_TICK_MS}. */
   async tick(): Promise<void> {
     const { hasLeader, now, propose } = this.#options;
     if (hasLeader() && this.#ledTicks.push(now()) > GRACE_TICKS + 1) this.#ledTicks.shift();
@@ -162,7 +162,7 @@ export class Lessor {
   }
 }
 
-/** When a lease expires whose time begins at `start`. */
+/** When a lease expires whose TTL begins at `start`. */
 function dueOf({ renewal, ttl }: LeaseRecord, start: number): number {
   return renewal === ENDED ? start : start + ttl * 1000;
 }

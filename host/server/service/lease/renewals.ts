@@ -50,7 +50,7 @@ export class Renewals {
   }
 }
 
-/** A shared entry is tried for as long as one caller waits: a client that is impatient or gone must not fail the others. */
+/** The limits of a shared entry: it is retried while any caller waits, so one that gives up fails no others. */
 function sharedLimits(callers: readonly CallLimits[]): CallLimits {
   return {
     deadline: callers.reduce((latest, { deadline }) => Math.max(latest, deadline), Number.NEGATIVE_INFINITY),

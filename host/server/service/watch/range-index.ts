@@ -11,7 +11,7 @@ const MAX_PREFIX_BYTES = 256;
 
 interface Range {
   readonly key: Uint8Array;
-  /** Excluded; undefined for no upper limit. */
+  /** The end of the range, exclusive; undefined for no upper limit. */
   readonly end: Uint8Array | undefined;
 }
 

@@ -13,14 +13,14 @@ const MESSAGE_BYTES = 1 << 20;
 /** How many changes are read in one step. */
 const CHANGES_PER_STEP = 250;
 
-/** The hub's interface for a batch. */
+/** The part of the watch hub that a batch uses. */
 export interface EventSource {
   /**
    * The event for a record.
    * @param previous the record before it; 0 if there is none, or if it is not wanted
    */
   event(space: KeySpace, address: Address, previous: Address): WatchEvent;
-  /** The watch has read all changes: from now on, it is told when there is something to read. */
+  /** Marks a watch as having read all changes. From now on, it is woken when there is something to read. */
   markSynced(watch: Watch): void;
 }
 
@@ -28,9 +28,9 @@ export class Batch {
   readonly events: WatchEvent[] = [];
   /** The store's revision up to which it has read. */
   revision = 0;
-  /** Made by the first watch that sends the events. */
+  /** The response header, made by the first watch that sends the events. */
   header: Header | undefined;
-  /** Where the watch was, and where it is now. */
+  /** The watch's position before this batch, and after it. */
   readonly #begin: Pick<Watch, "from" | "taken">;
   #next: Pick<Watch, "from" | "taken" | "position">;
   #space: KeySpace | undefined;
@@ -48,7 +48,7 @@ export class Batch {
   }
 
   /**
-   * Reads for a short time.
+   * Reads more events into the batch, for a short time.
    * @returns whether the message is complete
    */
   read(space: KeySpace): boolean {
@@ -84,7 +84,7 @@ export class Batch {
     return isAtEnd || isComplete;
   }
 
-  /** Whether one revision has made it much longer than a usual batch. */
+  /** Whether one revision has made this batch much longer than usual. */
   get isLong(): boolean {
     return this.events.length > 2 * MESSAGE_EVENTS;
   }
@@ -101,7 +101,7 @@ export class Batch {
     return this.#next.from > this.#begin.from || this.#next.taken > this.#begin.taken;
   }
 
-  /** Whether a watch would read the same. */
+  /** Whether a watch would read exactly this batch next, and so can share it. */
   suits({ from, group, taken, filters }: Watch, space: KeySpace): boolean {
     const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;
     return (
@@ -109,7 +109,7 @@ export class Batch {
     );
   }
 
-  /** The watch continues after these events, as if it had read them itself. */
+  /** Advances a watch past this batch, as if it had read the events itself. */
   pass(watch: Watch, { revision }: KeySpace): void {
     const { from, position, taken } = this.#next;
     goTo(watch, from);

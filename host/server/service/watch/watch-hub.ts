@@ -16,7 +16,7 @@ import type { WatchEvent } from "./watch-types.js";
 const CHECKS_PER_STEP = 2000;
 /** How many watches are told of events in one step: each will send a message before the next one. */
 const WATCHES_PER_STEP = 256;
-/** How many events the watches share, and how many batches of them, so that each is made only once. */
+/** How many events, and how many batches, are cached so that watches can share them. */
 const SHARED_EVENTS = 1024;
 const SHARED_BATCHES = 16;
 
@@ -31,14 +31,14 @@ export interface WatchHubOptions {
 
 export class WatchHub implements EventSource {
   readonly #options: WatchHubOptions;
-  /** Watches of single keys, and of ranges, by what they watch. */
+  /** The groups of watches of single keys, and of ranges, by the key or range. */
   readonly #single = new Map<string, Group>();
   readonly #ranges = new Map<string, Group>();
   readonly #index = new RangeIndex<Group>();
   /** How many more checks the present step may make. */
   #checks = 0;
   readonly #events = new Map<string, WatchEvent>();
-  /** The last ones that were read. */
+  /** The latest batches, which other watches of the same range can reuse. */
   readonly #batches: Batch[] = [];
   #size = 0;
   /** All changes up to this revision have been checked. */
@@ -48,7 +48,7 @@ export class WatchHub implements EventSource {
   #change = 0;
   #revisionAt: Position | undefined;
   #pin: ReturnType<KeySpace["history"]["pin"]> | undefined;
-  /** The compaction for which watches were last checked, or are being checked, and those that are left. */
+  /** The compacted revision that the watches were last checked against, and the watches still to check. */
   #compacted = 0;
   #unchecked: Iterator<Watch, undefined> | undefined;
   #isDue = false;
@@ -59,7 +59,6 @@ export class WatchHub implements EventSource {
     this.#options = options;
   }
 
-  /** Number of watches. */
   get size(): number {
     return this.#size;
   }
@@ -98,7 +97,7 @@ export class WatchHub implements EventSource {
     watch.isUnsynced = false;
   }
 
-  /** The events that come next for a watch, if another one has read them a moment ago. */
+  /** The next batch for a watch, if another watch has just read it. */
   shared(watch: Watch): Batch | undefined {
     const space = this.#options.space();
     return this.#batches.find((batch) => batch.suits(watch, space));
@@ -117,7 +116,7 @@ export class WatchHub implements EventSource {
     this.#batches.unshift(batch);
   }
 
-  /** There may be changes. */
+  /** Schedules a scan for new changes. Call this when keys may have changed. */
   changed(): void {
     this.#scheduleScan(this.#options.later);
   }
@@ -163,7 +162,7 @@ export class WatchHub implements EventSource {
     return event;
   }
 
-  /** The first watch was added; it reads earlier changes itself. */
+  /** Starts scanning at the current revision, for the first watch. That watch reads earlier changes itself. */
   #begin(): void {
     const space = this.#options.space();
     const { history } = space;
@@ -184,7 +183,7 @@ export class WatchHub implements EventSource {
     this.#forget();
   }
 
-  /** They would keep memory that the store has freed. */
+  /** Clears the cached events and batches, which would keep memory that the store has freed. */
   #forget(): void {
     this.#events.clear();
     this.#batches.length = 0;
@@ -228,8 +227,10 @@ export class WatchHub implements EventSource {
     if (seen < history.revision) this.#scheduleScan(this.#options.next);
   }
 
-  /** A watch that history was compacted beyond ends when its client reads. The client may never do that, and the watch's position would
-   * keep all later changes in memory. */
+  /**
+   * Releases the positions of watches that a compaction has overtaken. Such a watch ends when its client reads, but the
+   * client may never do that, and the position would keep all later changes in memory.
+   */
   #releaseCompacted({ compacted }: KeySpace): void {
     if (this.#unchecked === undefined) {
       if (compacted <= this.#compacted) return;

@@ -23,7 +23,6 @@ export class Queue<Owner> {
   /** Closes the ring: after the last link, and before the first. */
   readonly #end = new Link<Owner | undefined>(undefined);
 
-  /** The first in the queue. */
   get first(): Owner | undefined {
     return this.#end.after.owner;
   }

@@ -17,7 +17,7 @@ import type { WatchHub } from "./watch-hub.js";
 import { Queue } from "./watch-queue.js";
 import type { WatchMessage, WatchRejection, WatchRequest, WatchStream } from "./watch-types.js";
 
-/** It takes long to write a message with so many events. */
+/** A message with this many events counts as slow to write. */
 const MANY_EVENTS = 100;
 /** How many watches learn of their progress, or end with their stream, before the time is checked. */
 const WATCHES_PER_STEP = 50;
@@ -29,7 +29,7 @@ const ALL = -1;
 const WATCH_BYTES = 400;
 const CONTROL_BYTES = 200;
 const EVENT_BYTES = 128;
-/** ms after which a long batch is read again, for which there was no memory. */
+/** The pause before a long batch is read again after there was no memory for it, in ms. */
 const MEMORY_RETRY_MS = 200;
 
 type EventsMessage = WatchMessage & { readonly kind: "events" };
@@ -44,7 +44,7 @@ export interface WatchStreamOptions {
   readonly checkWatchable: () => string | undefined;
   /** Whether this client may watch a range. Rejects with a {@link StoreError} if not. */
   readonly allow: (range: KeyRange) => Permit | Promise<Permit>;
-  /** Why the client may no longer do so; undefined if it may. */
+  /** The error if the client may no longer watch a range; undefined if it still may. */
   readonly forbids: (permit: Permit, range: KeyRange) => StoreError | undefined;
   readonly onClose: (stream: KeyWatchStream) => void;
 }
@@ -58,9 +58,9 @@ export class KeyWatchStream implements WatchStream {
   readonly #ready: WatchMessage[] = [];
   /** Watches that may have events, in the order in which they are served. */
   readonly #unsynced = new Queue<Watch>();
-  /** The events that the first of them has read so far, if it needs several ticks. */
+  /** The events that the first unsynced watch has read so far, if it needs several ticks. */
   #batch: Batch | undefined;
-  /** The batch whose fragments are being sent, and how many of its events are. */
+  /** The batch whose fragments are being sent, and how many of its events have been sent. */
   #fragments: { readonly message: EventsMessage; sent: number } | undefined;
   /** The memory of a long batch, until its last message is handed out. */
   readonly #reservation: Reservation;
@@ -209,7 +209,7 @@ export class KeyWatchStream implements WatchStream {
     this.#wake();
   }
 
-  /** A stream may have thousands, and many streams may end together. */
+  /** Ends all watches, in time slices: a stream may have thousands, and many streams may end together. */
   async #endWatches(): Promise<void> {
     const { turns: slicer } = this.#options.runtime;
     let count = 0;
@@ -271,7 +271,7 @@ export class KeyWatchStream implements WatchStream {
     });
   }
 
-  /** Each further call of a promise's `resolve` would be reported to Node, which takes longer than a message does. */
+  /** Ends the wait of `next`, only once: Node reports each further call of a `resolve`, which is slow. */
   #wake(): void {
     this.#resume?.();
     this.#resume = undefined;
@@ -291,7 +291,7 @@ export class KeyWatchStream implements WatchStream {
     return message;
   }
 
-  /** Nothing comes between the fragments of a batch, and nothing keeps back the last one: a client assembles one response at a time. */
+  /** The next fragment of the current batch. Nothing may come in between: clients assemble one at a time. */
   #nextFragment(): WatchMessage | undefined {
     const fragments = this.#fragments;
     if (fragments === undefined) return undefined;
@@ -343,7 +343,7 @@ export class KeyWatchStream implements WatchStream {
     return undefined;
   }
 
-  /** A watch with much to read lets the others go first next time. */
+  /** Moves a watch that has more to read to the end of the queue, so that the others go first. */
   #requeue(watch: Watch): void {
     watch.inStream.leave();
     if (watch.isUnsynced && this.#watches.get(watch.id) === watch) this.#unsynced.add(watch.inStream);

@@ -16,7 +16,7 @@ export interface WatchRequest extends KeyRange {
   /** The first revision whose events are sent; 0 or omitted for future events only. A negative one is refused. */
   readonly startRevision?: number | undefined;
   readonly prevKv?: boolean | undefined;
-  /** Events that are not sent. */
+  /** Filters that leave out put events, and delete events. */
   readonly noPut?: boolean | undefined;
   readonly noDelete?: boolean | undefined;
   /** Send "progress" from time to time if there are no events. */
@@ -25,7 +25,7 @@ export interface WatchRequest extends KeyRange {
   readonly fragment?: boolean | undefined;
 }
 
-/** Why a watch cannot be created, for programs. */
+/** The machine-readable reason why a watch cannot be created. */
 export type WatchRejection = "duplicate id" | "empty range" | "negative revision" | "not capable" | "not allowed";
 
 export type WatchMessage = { readonly header: Header } & (
@@ -43,10 +43,10 @@ export type WatchMessage = { readonly header: Header } & (
       readonly id: number;
       /** If events that the watch needs are compacted, the first revision from which a watch is still possible. */
       readonly compactRevision?: number | undefined;
-      /** Why it was not created. */
+      /** Why the watch was not created. */
       readonly reason?: string | undefined;
       readonly problem?: WatchRejection | undefined;
-      /** The client may not watch these keys, or no longer. */
+      /** The error if the client may not watch these keys, or no longer may. */
       readonly error?: StoreError | undefined;
     }
 );
@@ -67,7 +67,7 @@ export interface WatchStream {
   next(): Promise<WatchMessage | undefined>;
   /**
    * Takes the next messages, as long as they differ from this one only in their id.
-   * @returns its id, and theirs
+   * @returns the id of `message`, and those of the messages taken
    */
   alike(message: WatchMessage): number[];
   /** Ends all watches; pending calls return undefined. */

@@ -17,18 +17,18 @@ export class Watch {
   position: Position | undefined;
   /** Whether there may be events for it. */
   isUnsynced = true;
-  /** Whether it got events since the last periodic progress message was due. */
+  /** Whether the watch got events since the last periodic progress message was due. */
   hadEvents = false;
   request: WatchRequest;
   end: Uint8Array | undefined;
   /** The watches of the same range, while the hub has this one. */
   group: Group | undefined;
-  /** Its links among the watches of its stream that are unsynced, and among the synced ones of its group. */
+  /** The watch's links in its stream's queue of unsynced watches, and in its group's queue of synced ones. */
   readonly inStream: Link<Watch> = new Link(this);
   readonly inGroup: Link<Watch> = new Link(this);
   /** The permission to watch the range. */
   permit: Permit | undefined;
-  /** Which changes in its range it wants to see, and how: equal numbers stand for equal filters. */
+  /** The watch's filters and options as one number: equal numbers stand for equal filters. */
   readonly filters: number;
 
   constructor(
@@ -56,20 +56,19 @@ export class Watch {
 
 /** All watches of one range. */
 export interface Group {
-  /** As the first of them asked for it. */
+  /** The range, as the group's first watch requested it. */
   readonly range: KeyRange;
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
   readonly watches: Set<Watch>;
-  /** The synced watches. */
   synced: Queue<Watch>;
-  /** None of these has a lower `from`. */
+  /** A lower bound on the `from` of the synced watches. */
   from: number;
-  /** The same while the group is being told of a change: those that have not been looked at yet. */
+  /** While the group is being notified of a change: the synced watches that have not been looked at yet. */
   due: Queue<Watch>;
 }
 
-/** The watch has received everything before this revision. */
+/** Moves a watch to the start of a revision. */
 export function goTo(watch: Watch, revision: number): void {
   watch.from = revision;
   watch.taken = 0;

@@ -11,7 +11,7 @@ import { KeyWatchStream } from "./watch-stream.js";
 import type { WatchStream } from "./watch-types.js";
 import { withinTicks } from "./within-ticks.js";
 
-/** For how many ms watches are told of events in one tick: they need not wait for long work to end. Their sockets take about as long again. */
+/** The time per tick for notifying watches, in ms. Writing to their sockets takes about as long again. */
 const FAN_OUT_MS = 1;
 
 export interface WatchesOptions {
@@ -57,12 +57,12 @@ export class Watches {
     return stream;
   }
 
-  /** Keys may have changed. */
+  /** Call this when keys may have changed. */
   changed(): void {
     this.#hub.changed();
   }
 
-  /** A snapshot has replaced the keys. */
+  /** Call this when a snapshot has replaced the keys. */
   restored(): void {
     this.#hub.restored();
   }

@@ -3,8 +3,8 @@
 import type { ServerRuntime } from "../../environment/runtime.js";
 
 /**
- * Returns a function that calls others one after the other: each one after everything that the one before has started, such as the messages
- * of those that it woke. As long as they have taken less than `ms` together, they have the same tick, and then a later one.
+ * Returns a scheduler that runs actions in order, each after all that the previous one started, such as sending
+ * messages. Actions share a tick until they have taken `ms` together, and then continue in a later tick.
  */
 export function withinTicks(
   runtime: Pick<ServerRuntime, "nextTurn" | "now">,

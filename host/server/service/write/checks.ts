@@ -4,9 +4,9 @@ import { StoreError } from "../../../kv/errors.js";
 import { compareBytes } from "../../../kv/mvcc/key-order.js";
 import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from "../../../kv/types.js";
 
-/** The maximum number of comparisons, and of operations in a branch. A nested transaction has what the ones around it leave. */
+/** The maximum number of comparisons, and of operations in a branch. Nested transactions get what is left. */
 export const MAX_TXN_OPERATIONS = 128;
-/** The maximum number of all of them together. */
+/** The maximum number of comparisons and operations in a transaction, nested ones included. */
 const MAX_TXN_PARTS = 32_768;
 /** The longest time to live, in seconds. */
 export const MAX_TTL = 9_000_000_000;
@@ -26,7 +26,7 @@ export function checkPut({ ignoreLease, ignoreValue, key, lease = 0n, value }: P
 }
 
 /**
- * Nested transactions may write many thousand keys: it pauses after each one.
+ * Validates a transaction. It yields after each key, because nested transactions may write many thousands.
  * @throws {StoreError} also if two operations would write the same key
  */
 export function* checkTxn(txn: TxnRequest): Generator<undefined, void> {
@@ -60,10 +60,7 @@ interface Writes {
   readonly deletions: DeleteRangeRequest[];
 }
 
-/**
- * A key may be written only once, because a watcher of the revision could not tell which value is the last. The
- * branches of one transaction exclude each other.
- */
+/** Checks that a branch writes each key only once: a watcher of the revision could not tell which value is the last. */
 function* checkWrites(operations: readonly TxnOperation[]): Generator<undefined, Writes> {
   const all: Writes = { puts: new Map(), deletions: [] };
   for (const operation of operations) {

@@ -32,7 +32,7 @@ export class CommandWriter {
   constructor(private readonly options: CommandWriterOptions) {}
 
   /**
-   * @param request the same write, as another node takes it
+   * @param request the client's request for this write, to forward to another node
    * @throws {StoreError | ClusterError | KvCommandError} the last if the command breaks a limit of its format
    */
   write(command: KvCommand, request: ForwardedRequest, origin: Origin): Promise<Outcome<KvResult>> {
@@ -124,7 +124,7 @@ export class CommandWriter {
   }
 }
 
-/** A command in an envelope that has it applied once. */
+/** Wraps a command in an envelope with its idempotency key, so that it is applied once. */
 function keyed(command: Uint8Array, key: string, time: number): Uint8Array {
   return encodeEnvelope({ kind: "keyed", time, key, command });
 }

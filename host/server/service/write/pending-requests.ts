@@ -9,7 +9,7 @@ import type { CallLimits } from "../backend.js";
 
 export interface Applied {
   readonly outcome: Exclude<StoreOutcome, { readonly kind: "error" }>;
-  /** The store's revision after it. */
+  /** The store's revision after the request. */
   readonly revision: number;
   /** Keeps the history for the ranges of a transaction that are still to be read. The receiver must end it. */
   readonly pin?: Pin | undefined;
@@ -18,7 +18,7 @@ export interface Applied {
 interface Waiting {
   readonly resolve: (applied: Applied) => void;
   readonly reject: (error: StoreError) => void;
-  /** The timer runs only once the proposal has ended without a response. */
+  /** Cancels the deadline's timer, which runs only once the proposal has ended without a response. */
   cancelTimer: (() => void) | undefined;
 }
 
@@ -55,7 +55,7 @@ export class PendingRequests {
    * Resolves with the response, from wherever it arrives first: an entry may be applied here although its proposal had
    * an unknown outcome.
    * @param propose puts the request into the log, and rejects if that failed or the outcome is unknown
-   * @param isOver whether no response will come any more that is not here by then: asked only after an unknown outcome
+   * @param isOver after an unknown outcome, tells whether the entry is either applied here by now or lost
    * @throws {StoreError}
    */
   ask(
@@ -80,7 +80,7 @@ export class PendingRequests {
     });
   }
 
-  /** Nothing is applied here any more. */
+  /** Rejects all pending requests, because this node applies nothing any more. */
   stop(): void {
     for (const number of this.#waiting.keys()) {
       this.#end(number)?.reject(new StoreError("ErrStopped", "this node was removed from the cluster", false));
@@ -95,7 +95,7 @@ export class PendingRequests {
     waiting.cancelTimer = this.runtime.after(Math.max(0, deadline - this.runtime.now()), giveUp);
   }
 
-  /** The request waits no longer. */
+  /** Removes a pending request, and returns it. */
   #end(number: number): Waiting | undefined {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return undefined;

@@ -64,7 +64,7 @@ export class RequestWriter {
     );
   }
 
-  /** Whether what the leader of a term accepted is applied here by now, or lost: a later leader has confirmed what there is. */
+  /** Whether the entries accepted in `term` are either applied here by now or lost, as a later leader confirms. */
   async #hasSettled(term: number, limits: CallLimits): Promise<boolean> {
     const { backend } = this.options;
     await backend.read("linearizable", limits);
@@ -79,7 +79,7 @@ function txnToEstimate(request: StoreRequest): TxnRequest | undefined {
   return keepsValue ? { compare: [], success: [request], failure: [] } : undefined;
 }
 
-/** Whether the store will take more memory afterwards. */
+/** Whether a request may make the store take more memory. */
 function grows(request: StoreRequest): boolean {
   if (request.kind === "txn") return puts(request.request);
   return request.kind === "put" || request.kind === "grant";

@@ -15,16 +15,16 @@ import { isIn, nameOf } from "./checks.js";
 
 /** How many keys a transaction may visit, besides each key of the store twice. */
 export const MAX_VISITS = 10_000_000;
-/** How many keys it may return or sort, besides each key of the store once. */
+/** How many keys a transaction may return or sort, besides each key of the store once. */
 const MAX_RESULTS = 1_000_000;
-/** How many bytes it may return or sort, besides the whole store once. A short request can read a long value many times. */
+/** How many bytes a transaction may return or sort, besides the whole store once. It can read one value many times. */
 const MAX_RESULT_BYTES = 256 << 20;
-/** How many bytes of values it may compare, besides the whole store twice. */
+/** How many bytes of values a transaction may compare, besides the whole store twice. */
 const MAX_COMPARED_BYTES = 2 ** 32;
 const KEYS_PER_STEP = 1000;
 
 /**
- * Pauses between its steps.
+ * Estimates a transaction's cost, and yields between the steps.
  * @throws {StoreError} if the transaction may take too long
  */
 export function* checkCost(txn: TxnRequest, space: KeySpace, allowedVisits = MAX_VISITS): Generator<undefined, void> {
@@ -149,7 +149,7 @@ function* storedBytes(space: KeySpace, read: RangeRequest): Generator<undefined,
 /** The cost of one range of a transaction. `read` is the request if it is a read. */
 type RangeCost = (range: KeyRange, read: RangeRequest | undefined) => number;
 
-/** The cost of the comparisons and of the dearer branch. A single key costs nothing. */
+/** The cost of the comparisons and of the more expensive branch. A single key costs nothing. */
 function costOf({ compare, failure, success }: TxnRequest, cost: RangeCost): number {
   const ofOperation = (operation: TxnOperation): number => {
     if (operation.kind === "txn") return costOf(operation.request, cost);
@@ -166,7 +166,7 @@ function rangesOf(txn: TxnRequest): KeyRange[] {
   return ranges;
 }
 
-/** The sum over the operations of the dearer branch, with those of nested transactions. */
+/** The sum over the operations of the more expensive branch, with those of nested transactions. */
 function dearer({ failure, success }: TxnRequest, cost: (operation: TxnOperation) => number): number {
   const count = (one: TxnOperation) => (one.kind === "txn" ? dearer(one.request, cost) : cost(one));
   return Math.max(sum(success, count), sum(failure, count));

@@ -16,7 +16,7 @@ import type { ServerRuntime } from "../../environment/runtime.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
 import { countPuts, countRanges, MAX_VISITS } from "./txn-cost.js";
 
-/** The most ranges, and puts, of a transaction that never waits. */
+/** A transaction with at most this many ranges, and puts, is not queued for their number. */
 const MAX_UNQUEUED = 16;
 /** The most bytes that the writes in flight copy, besides the one that runs alone. */
 const MAX_COPIED_BYTES = 16 << 20;
@@ -32,11 +32,11 @@ export interface QueuedTxn {
 export class TxnQueue {
   /** Resolves when the last transaction with many ranges, and all before it, have ended. */
   #barrier: Promise<unknown> = Promise.resolve();
-  /** The ends of the transactions with many puts after it. */
+  /** The promises of the transactions with many puts that came after the barrier. */
   readonly #writes = new Set<Promise<unknown>>();
-  /** At most {@link MAX_COPIED_BYTES}. */
+  /** The bytes that the writes in flight copy: at most {@link MAX_COPIED_BYTES}. */
   #copiedBytes = 0;
-  /** At most {@link MAX_VISITS}. */
+  /** The keys that the transactions in flight visit: at most {@link MAX_VISITS}. */
   #visits = 0;
 
   constructor(

@@ -12,11 +12,11 @@ import type { CallLimits } from "../backend.js";
 export interface Write<Result> {
   /** The cluster version that all members must have; 0 for any. */
   readonly version: number;
-  /** The error message if they do not, in place of the general one. */
+  /** The error message if a member lacks `version`, in place of the general one. */
   readonly versionHint?: string;
   /** Whether the store may take more memory afterwards. */
   readonly grows: boolean;
-  /** Whether applying it twice does no harm: then an unknown outcome is tried again. */
+  /** Whether applying the write twice does no harm. If so, an unknown outcome is retried. */
   readonly isIdempotent: boolean;
   permissions(): readonly RequiredPermission[];
   /**
@@ -36,7 +36,7 @@ export interface WritePathOptions {
   /** Resolves when this node has applied all that is committed. */
   readonly catchUp: (limits: CallLimits) => Promise<void>;
   readonly now: () => number;
-  /** See {@link WritePath.stamp}. */
+  /** The log time for an entry that this node appends now: see {@link WritePath.stamp}. */
   readonly stamp: () => number;
 }
 
@@ -49,7 +49,7 @@ export class WritePath {
   }
 
   /**
-   * Call it again for a write that has waited for others.
+   * Checks the quota for a write. Call it again if the write has waited for others.
    * @param copiedBytes of the values that its puts keep
    * @throws {StoreError} if the quota leaves no room for it
    */

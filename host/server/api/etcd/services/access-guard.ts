@@ -6,7 +6,7 @@ import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
 import type { Context } from "./context.js";
 
 const DECIDED_BY_SERVICE = /^\/(etcdserverpb\.(KV|Watch|Lease|Auth)|v3lockpb\.Lock|v3electionpb\.Election)\//;
-/** Clients ask these of a cluster before anything else; all others are administration. */
+/** The methods that any user may call, because clients call them first. All others count as administration. */
 const FOR_ALL_USERS = [
   "/etcdserverpb.Cluster/MemberList",
   "/etcdserverpb.Maintenance/Status",

@@ -14,7 +14,7 @@ import type { Context } from "./context.js";
 import { keyRange } from "./requests.js";
 
 const KINDS = { [PermissionType.READ]: "read", [PermissionType.WRITE]: "write" } as const;
-/** etcd has no such error, so no client compares its text. */
+/** The error text if enabling authentication would lock everybody out. etcd has no such error. */
 const SHUT_OUT =
   "the user root has no password, and without TLS nobody can show a certificate: nobody could log in as root. " +
   "Set a password first (metalraft user passwd root)";

@@ -13,7 +13,7 @@ import { etcdError } from "../errors.js";
 import { ClusterService, type Member } from "../messages.js";
 import type { Context } from "./context.js";
 
-/** New members get ids from here on, so that none is taken for one that a person has chosen. */
+/** The lowest generated member id. It is high, so that it does not collide with an id that a person chose. */
 const FIRST_ID = 2 ** 16;
 const MAX_ID = 2 ** 32;
 
@@ -54,7 +54,7 @@ class Cluster {
     await this.administration.change(this.context.asked(call, method, target, body), edit);
   }
 
-  /** With all members, as every response has them. */
+  /** The fields that every response of this service has: the header and all members. */
   async respond(call: Call) {
     const { members } = await this.administration.members(this.context.asked(call, "GET", MEMBERS_PATH));
     const { header } = this.context.store.status();
@@ -65,7 +65,7 @@ class Cluster {
   }
 }
 
-/** A witness has nothing for clients, which take the addresses from here. */
+/** A member as etcd's message. A witness serves no clients, so it has no client URL. */
 function memberMessage(
   { http, id, raft, role, witness }: MemberBody,
   scheme: string,
@@ -79,7 +79,7 @@ function memberMessage(
   };
 }
 
-/** Nobody has an id beyond 32 bits; 0 is nobody's, either. */
+/** Converts etcd's 64-bit member id. An id beyond 32 bits becomes 0, which no member has. */
 function memberOf(id: bigint): number {
   return id < MAX_ID ? Number(id) : 0;
 }

@@ -12,17 +12,17 @@ import type { StoreService } from "../../../service/store-service.js";
 import type { ResponseHeader } from "../messages.js";
 
 /**
- * ms after which a node that is cut off answers. Clients then ask another one; without a pause they would ask all in a loop when there is no
- * leader anywhere.
+ * How long a node that is cut off waits before it fails a call, in ms. Clients then try another node; without the pause
+ * they would loop over all nodes when there is no leader anywhere.
  */
 const CUT_OFF_PAUSE_MS = 300;
 
 export interface ContextOptions {
   readonly store: StoreService;
   readonly cluster: bigint;
-  /** ms in which a request is answered, however long its client would wait. */
+  /** The time limit of a request, in ms, however long its client would wait. */
   readonly requestTimeout: number;
-  /** Whether members speak TLS with their clients and each other; not unless stated. */
+  /** Whether members use TLS with their clients and each other. Default: false. */
   readonly isSecure?: boolean;
 }
 

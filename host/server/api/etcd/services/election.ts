@@ -51,7 +51,7 @@ async function proclaim(context: Context, leader: Candidate, value: Uint8Array, 
   return done.header;
 }
 
-/** The elected leader, as of a revision if one is named. */
+/** Reads the key of an election's leader, as of `revision` if one is given. */
 async function leaderOf(context: Context, name: Uint8Array, call: Call, revision = 0) {
   const { range } = new WaitQueue(context, name);
   const sort = { target: "create", descending: false } as const;
@@ -59,7 +59,7 @@ async function leaderOf(context: Context, name: Uint8Array, call: Call, revision
   return { header, kv: kvs[0] };
 }
 
-/** Each value of each leader from now on, and the present one first. */
+/** Yields the current leader's value, and then each new value of that or a later leader. */
 async function* observe(context: Context, name: Uint8Array, call: Call) {
   const stream = context.store.watch(call);
   call.signal.addEventListener("abort", () => stream.close(), { once: true });

@@ -6,7 +6,7 @@ import { Code, RpcError } from "../../../net/grpc/status.js";
 import type { StoreService } from "../../../service/store-service.js";
 import { HealthService, ServingStatus } from "../messages.js";
 
-/** ms between two looks whether the status has changed. */
+/** The interval between checks for a changed status, in ms. */
 const LOOK_MS = 1000;
 
 export function healthMethods(store: StoreService): Method[] {

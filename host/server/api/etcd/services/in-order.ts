@@ -1,6 +1,6 @@
 /** A concurrent map over an async iterable, with its results in the order of the items. */
 
-/** @param max how many may be in flight; further items are not taken before */
+/** @param max the maximum number of `act` calls in flight; further items wait */
 export async function* inOrder<Item, Result>(
   items: AsyncIterable<Item>,
   max: number,
@@ -26,7 +26,7 @@ export async function* inOrder<Item, Result>(
   }
 }
 
-/** It may fail before it is awaited. The error is then delivered at that point. */
+/** Marks a promise as handled, so that it may reject before it is awaited. The `await` still throws. */
 function handled<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => undefined);
   return promise;

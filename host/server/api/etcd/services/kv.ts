@@ -51,7 +51,7 @@ function rangeResponse<Head>({ count, kvs, more }: RangeResult, header: Head) {
   return { header, kvs, more, count };
 }
 
-/** @param revision the store's after the transaction */
+/** @param revision the store's revision after the transaction */
 function txnResponse(result: TxnResult, revision: number): Draft<TxnResponse> {
   const operations = new OperationHeaders(changes(result) ? revision - 1 : revision);
   return { succeeded: result.succeeded, responses: result.results.map((one) => operations.response(one)) };
@@ -66,7 +66,7 @@ function changes({ results }: TxnResult): boolean {
   );
 }
 
-/** The response to an operation says the revision that it saw or made, and of a transaction inside nothing. */
+/** Makes each operation's response header: the revision that it saw or made, or none for a nested transaction. */
 class OperationHeaders {
   constructor(private revision: number) {}
   #hasChanged = false;

@@ -8,10 +8,10 @@ import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
 import type { StoreService } from "../../../service/store-service.js";
 import { ELSEWHERE, NO_LEADER } from "../errors.js";
 
-/** ms between two looks, and how many of them in a row may find no leader: an election is over sooner. */
+/** The interval between checks for a leader, in ms, and how many in a row may fail. An election takes less time. */
 const LOOK_MS = 1000;
 const LOOKS = 3;
-/** The same for calls that do not ask for that. Some clients open no other by themselves. */
+/** Checks in a row without a leader before other waiting calls end too. Some clients do not reopen them. */
 const MAX_LEADERLESS_CHECKS = 10;
 /** The methods whose calls wait for other clients. */
 export const WAITING = new Set([

@@ -6,7 +6,7 @@ import type { Context } from "./context.js";
 import { inOrder } from "./in-order.js";
 import { saturate } from "./requests.js";
 
-/** Renewals of one client that are in flight at a time: those that come together share an entry of the log. */
+/** The maximum number of one client's renewals in flight. Concurrent renewals share a log entry. */
 const RENEWALS = 1000;
 
 export function leaseMethods(context: Context): Method[] {

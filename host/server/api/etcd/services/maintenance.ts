@@ -14,7 +14,7 @@ import { nonNegative } from "./requests.js";
 import { snapshot } from "./snapshot.js";
 
 const MINOR_RELEASE = ETCD_CLUSTER_VERSION.replace(/\.\d+$/, "");
-/** The minor release to which a cluster is to be downgraded. */
+/** The format of the etcd version in a downgrade request. */
 const RELEASE = /^\d+\.\d+(\.\d+)?$/;
 
 export interface MaintenanceOptions {
@@ -28,7 +28,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
   const { store } = context;
   const header = () => context.header(store.status().header);
   return implement(MaintenanceService, {
-    /** An alarm ends when its reason does: nobody has to disarm it. */
+    /** Lists the active alarms. An alarm ends when its cause does, so nobody has to disarm it. */
     Alarm: async () => {
       const { member } = store.status().header;
       const isFull = store.checkSpace() !== undefined;
@@ -60,7 +60,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
         downgradeInfo: {},
       };
     },
-    /** Memory is given back as it becomes free. */
+    /** Does nothing: memory is released as it becomes free. */
     Defragment: async () => ({ header: header() }),
     Hash: async () => {
       const { hash, header: at } = await store.hash();
@@ -74,7 +74,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
       if (backups === undefined) throw new RpcError(Code.UNIMPLEMENTED, "this store has no backups");
       return snapshot(context, backups, call);
     },
-    /** There is no earlier release of etcd's API here to go back to. */
+    /** No downgrade is possible: this server implements no earlier release of etcd's API. */
     Downgrade: async ({ action, version }) => {
       // etcd says the same if there is nothing to cancel.
       if (action === DowngradeAction.CANCEL) return { header: header(), version: MINOR_RELEASE };

@@ -1,4 +1,7 @@
-/** The memory guard charges each call that can stay open to the one total for clients. A connection may carry thousands of them. */
+/**
+ * The memory guard charges each call that can stay open to the clients' shared memory budget. A connection may carry
+ * thousands of such calls.
+ */
 
 import { LOGIN } from "../../../auth/required-permissions.js";
 import type { Call } from "../../../net/grpc/call.js";
@@ -9,7 +12,7 @@ import { WAITING } from "./leader-guard.js";
 
 /** Bytes of memory for an open call: its HTTP/2 stream, and the state of its handler. */
 export const CALL_BYTES = 12 << 10;
-/** Renewals may use the share for small requests, so that other clients' watches cannot end a lease. */
+/** The lease renewal method. It may use the memory reserved for small requests, so watches cannot starve it. */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 /** Open calls of one method beyond which a caller has to log in first. An idle stream is otherwise never authorized. */
 export const MAX_UNCHECKED_CALLS = 128;

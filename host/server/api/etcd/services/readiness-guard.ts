@@ -6,11 +6,11 @@ import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
 import { NOT_SUPPORTED } from "../errors.js";
 import type { Context } from "./context.js";
 
-/** A node can always report its own status. */
+/** The method that needs no readiness: a node can always report its own status. */
 const ALWAYS = "/etcdserverpb.Maintenance/Status";
-/** These are about one node. Others cannot answer for it. */
+/** The prefix of the methods that concern one node, for which no other node can respond. */
 const ABOUT_ONE_NODE = "/etcdserverpb.Maintenance/";
-/** The leader does these, whichever node is asked, or there is nothing to do. */
+/** The methods that need no local state: the leader carries them out, or there is nothing to do. */
 const WITHOUT_STATE = /^\/etcdserverpb\.(Cluster\/|Maintenance\/(Alarm|Defragment|Downgrade|MoveLeader)$)/;
 
 export function guardReadiness(method: Method, context: Context): Method {

@@ -71,7 +71,7 @@ export function toRange(range: EtcdRange): RangeRequest {
   };
 }
 
-/** Keys come in ascending order anyway; other targets are sorted by also if no order is given. */
+/** Converts etcd's sort options. Keys are in ascending order anyway; another target without an order ascends too. */
 function toSort({ sortOrder, sortTarget }: EtcdRange): RangeRequest["sort"] {
   const target = SORT_TARGETS[sortTarget];
   if (target === undefined || !SORT_ORDERS.includes(sortOrder)) {

@@ -91,7 +91,7 @@ export class WaitQueue {
     return this.#context.store.range(request, this.#context.limits(call));
   }
 
-  /** Resolves when a key was deleted after a revision, or a compaction has overtaken the watch. */
+  /** Resolves when a key was deleted after `revision`, or a compaction has overtaken the watch. */
   async #deleted(key: Uint8Array, revision: number, call: Call): Promise<void> {
     const stream = this.#context.store.watch(call);
     const close = () => stream.close();

@@ -19,7 +19,7 @@ import type { Context } from "./context.js";
 import { keyRange, saturate } from "./requests.js";
 
 const FIRST_KEY = Uint8Array.of(0);
-/** The id of a watch that was not begun. */
+/** The watch id in the response to a watch that could not be created. */
 const NO_WATCH = -1n;
 const CANCEL_REASONS: Readonly<Record<Exclude<WatchRejection, "not capable">, string>> = {
   "not allowed": "etcdserver: permission denied",
@@ -57,7 +57,7 @@ export function watchMethods(context: Context): Method[] {
   });
 }
 
-/** A client that has no more requests still wants the events. */
+/** Handles a stream's requests. The stream stays open when they end, because the client still wants the events. */
 async function take(requests: AsyncIterable<WatchRequest>, stream: WatchStream): Promise<void> {
   for await (const { requestUnion: request } of requests) {
     if (request.case === "createRequest") create(request.value, stream);
@@ -108,7 +108,7 @@ function response(message: WatchMessage, watchId: bigint | undefined, context: C
   }
 }
 
-/** As Go prints an error of gRPC: clients log in again if the token is no longer valid, which they tell by this text. */
+/** Formats an error as Go prints a gRPC error. Clients recognize an invalid token by this text, and log in again. */
 function forbidden(error: StoreError): string {
   const { code, message } = toRpcError(error, () => undefined);
   return `rpc error: code = ${CODE_NAMES[code] ?? "Unknown"} desc = ${message}`;
