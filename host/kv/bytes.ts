@@ -35,7 +35,7 @@ export class ByteWriter extends FieldWriter {
     else this.#unicode(key);
   }
 
-  /** Most keys are short and ASCII. The encoder would make a buffer for each. */
+  /** Writes an ASCII key, as most are, without the buffer that `TextEncoder` would allocate. */
   #ascii(key: string): void {
     this.#keyLength(key.length);
     for (let at = 0; at < key.length; at++) this.u8(key.charCodeAt(at));

@@ -47,7 +47,7 @@ export class KvCommandError extends Error {
 }
 
 const VERSION = 1;
-/** For a command with a limit. */
+/** The format version of a command with a size limit for the store. */
 const LIMITED_VERSION = 2;
 /**
  * The maximum number of comparisons, and of operations, in a transaction: this limits the time for applying one
@@ -62,7 +62,7 @@ const KINDS = ["put", "delete", "get", "txn"] as const;
 const PUT = 0;
 /** Where the key of a put begins, after version, kind and its length. */
 const KEY_START = 4;
-/** Of the length of a value. */
+/** The size of a value's length field. */
 const LENGTH_BYTES = 4;
 const COMPARISONS = ["value", "absent", "modIndex", "modIndexIn", "modIndexNotIn"] as const;
 
@@ -97,8 +97,8 @@ export function isLimited(bytes: Uint8Array): boolean {
 }
 
 /**
- * Whether the command needs more than the first release. Such a command is refused until the log says that all
- * members understand requests (request.ts).
+ * Whether a command uses comparisons that the first release lacks. It is refused until the log says that all members
+ * understand requests (request.ts).
  */
 export function isLater(command: KvCommand): boolean {
   return (
@@ -150,8 +150,8 @@ export interface PlainPut {
 }
 
 /**
- * The key and the value if the command is a put without a limit whose key is ASCII, as most are. They share the memory
- * of the bytes. {@link decodeLimited} reads the same, and all other commands, but makes a text of the key and copies.
+ * The fast path of decoding: the key and value of a put with an ASCII key and no limit, as views of `bytes`. Undefined
+ * for all other commands, which {@link decodeLimited} reads.
  */
 export function plainPut(bytes: Uint8Array): PlainPut | undefined {
   if (bytes[0] !== VERSION || bytes[1] !== PUT) return undefined;

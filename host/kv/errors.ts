@@ -29,22 +29,22 @@ export type StoreErrorName =
   | "ErrStopped"
   /** This node has not caught up since its start; others may be ready. */
   | "ErrUnhealthy"
-  /** This node has no state, or none that is kept up to date, and other members have. */
+  /** This node has no state, or none that is kept up to date. Ask another member. */
   | "ErrNotSupportedForLearner"
   /** The time limit was reached: a write may or may not take effect. */
   | "ErrTimeout"
   /** The node or the cluster cannot do this: the message says which member prevents it, with a hint. */
   | "ErrNotCapable"
-  /** Nobody said who asks, or a change names no user. */
+  /** The caller gave no credentials, or a change names no user. */
   | "ErrUserEmpty"
   /** The token has run out, or its user or password has changed since. */
   | "ErrInvalidAuthToken"
   /** The name or the password is wrong. */
   | "ErrAuthFailed"
   | "ErrPermissionDenied"
-  /** The auth store has changed since the request was allowed: it is decided anew. */
+  /** The auth store has changed since the request was authorized, so it is authorized again. */
   | "ErrAuthOldRevision"
-  /** Somebody logs in although there are no users yet. */
+  /** A login was attempted although authentication is not enabled. */
   | "ErrAuthNotEnabled"
   /** A change that would lock all users out, or an invalid range of keys. */
   | "ErrInvalidAuthMgmt"
@@ -66,7 +66,7 @@ export class StoreError extends Error {
 
   constructor(
     readonly code: StoreErrorName,
-    /** For people; protocols whose clients compare texts have their own. */
+    /** The message for people. Protocols whose clients compare error texts use their own. */
     message: string,
     /** True: the request had no effect and never will. False: it may or may not. */
     readonly definite = true,

@@ -32,11 +32,11 @@ export const PARTS_PER_STEP = 200;
 const LEASES_PER_STEP = 16;
 const LEASED_KEYS_PER_STEP = 100;
 const MS_PER_SECOND = 1000;
-/** Above every log time, by which lower cluster versions have numbered renewals. */
+/** The base of renewal numbers. It is above every log time, by which lower cluster versions numbered renewals. */
 const FIRST_RENEWAL = 2 ** 52;
 
 export type PendingOperation =
-  /** Complete, or as far as it could be read at once. To finish it, pin the history at its change before the next entry is applied. */
+  /** A range read, which may be unfinished. To finish it, pin the history at its change before the next entry. */
   | { readonly kind: "range"; readonly range: RangeRead }
   | { readonly kind: "put"; readonly result: PutResult }
   | { readonly kind: "deleteRange"; readonly result: DeleteRangeResult }
@@ -60,7 +60,7 @@ export type StoreOutcome =
 
 /** The context in which a request is carried out. */
 interface Moment {
-  /** The number of its change. */
+  /** The number of the change that the request makes. */
   readonly revision: number;
   readonly index: number;
   /** Log time in ms. */
@@ -77,7 +77,7 @@ interface Path {
 
 type LongRequest = StoreRequest & { readonly kind: "deleteRange" | "txn" | "revoke" | "expire" };
 
-/** Pauses after each step, and returns what comes out. Nothing else may change the keys before that. */
+/** Work that yields after each step, and returns its result. Nothing else may change the keys until it ends. */
 export type Steps<Result> = Generator<undefined, Result>;
 
 export class Executor {
@@ -196,7 +196,7 @@ export class Executor {
     return { deleted, prevKvs };
   }
 
-  /** All comparisons are made before anything changes. */
+  /** Evaluates a transaction's comparisons, nested ones included, before anything changes. */
   *#decide({ compare, failure, success }: TxnRequest): Steps<Path> {
     let succeeded = true;
     for (let at = 0; at < compare.length && succeeded; at++) succeeded = yield* this.#holds(compare[at] as Compare);
@@ -211,7 +211,7 @@ export class Executor {
     return ++this.#parts % PARTS_PER_STEP === 0;
   }
 
-  /** If one operation of a transaction is impossible, none is carried out. */
+  /** Checks all operations of the chosen branches first, so that none is carried out if one is impossible. */
   #checkTxn(request: TxnRequest, path: Path): void {
     eachOperation(request, path, (operation) => {
       if (operation.kind !== "put") return;
@@ -240,7 +240,7 @@ export class Executor {
     return { succeeded, results };
   }
 
-  /** Sees what the transaction has written before, but not what it writes later. */
+  /** Reads a range in a transaction. It sees the transaction's earlier writes, but not its later ones. */
   *#range(asked: RangeRequest, moment: Moment): Steps<RangeRead> {
     const { history } = this.#space;
     const { end, key, revision = 0 } = asked;
@@ -395,7 +395,7 @@ function compares(kv: Compared, compare: Compare): boolean {
   }
 }
 
-/** Below 0 if the key's value is less than the other one. */
+/** Compares a key's field with the comparison's operand: below 0 if the field is less. */
 function orderOf(kv: Compared, compare: Compare): number {
   switch (compare.target) {
     case "value":

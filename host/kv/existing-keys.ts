@@ -10,7 +10,8 @@ import type { KeyRange } from "./types.js";
 const KEYS_PER_STEP = 200;
 
 /**
- * Shows the existing keys of a range, as the author of the latest change sees them, some at a time, until `use` returns false. It pauses in between.
+ * Passes the existing keys of a range to `use` in batches, until it returns false, and yields between them. It sees the
+ * writes of the change in progress.
  *
  * Their records are only there during the call: in a pause, the store may move them and give back their memory. `use` may delete the keys.
  */

@@ -32,7 +32,7 @@ export function guardOf({ isEnabled, revision }: AuthStore): number {
   return isEnabled ? revision : 0;
 }
 
-/** Whether an entry may take effect that was allowed by an auth store of this revision. */
+/** Whether an entry that was authorized at this auth store revision may still take effect. */
 export function isCurrent({ isEnabled, revision: present }: AuthStore, revision: number): boolean {
   return !isEnabled || revision === present;
 }

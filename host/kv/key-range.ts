@@ -33,7 +33,7 @@ export function endOf({ end, key }: KeyRange): Uint8Array | undefined {
   return end.length === 1 && end[0] === 0 ? undefined : end;
 }
 
-/** The next key after one: it has a zero byte more. */
+/** The next possible key after `key`: the same bytes, followed by a zero byte. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

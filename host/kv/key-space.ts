@@ -26,7 +26,7 @@ export class KeySpace {
   identity = 0n;
   #clusterVersion = 0;
 
-  /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
+  /** @param isVacant whether this is an empty stand-in while a snapshot is loaded, see {@link vacated} */
   constructor(
     allocator?: Allocator,
     readonly isVacant = false,
@@ -85,18 +85,18 @@ export class KeySpace {
     return this.counts ? this.shown(this.history.revision) : FIRST_REVISION;
   }
 
-  /** All members have this cluster version. With the first one, revisions begin: the present keys get the first. */
+  /** Raises the cluster version. With the first one, revisions begin to count, and the present keys get revision 1. */
   raise(version: number): void {
     if (!this.counts) this.history.origin = this.history.revision;
     this.#clusterVersion = Math.max(this.#clusterVersion, version);
   }
 
-  /** The revision of a change. */
+  /** The revision that clients see for an internal change number. */
   shown(change: number): number {
     return shownRevision(change, this.history.origin);
   }
 
-  /** The last change of a revision. */
+  /** The internal number of the last change of a revision. */
   change(revision: number): number {
     return revision - FIRST_REVISION + this.history.origin;
   }
@@ -122,7 +122,7 @@ export class KeySpace {
 
   /**
    * Deletes the first keys of a lease.
-   * @returns how many
+   * @returns how many keys it deleted
    */
   deleteKeysOf(lease: bigint, max: number, { index, revision }: Omit<Change, "key">): number {
     const keys = this.leases.takeKeys(lease, max);

@@ -12,7 +12,7 @@ import { EVERYTHING, Table } from "./mvcc/table.js";
 
 export interface LeaseRecord {
   readonly id: bigint;
-  /** In seconds. */
+  /** The time to live, in seconds. */
   readonly ttl: number;
   /**
    * Identifies the grant or the latest renewal, so that an expiry holds only for the one that it was measured from. It is
@@ -22,16 +22,16 @@ export interface LeaseRecord {
 }
 
 export const ENDED = 0;
-/** Two records here, and two for its timer. */
+/** The memory of a lease, in bytes: two records in this table, and two for its timer. */
 const LEASE_BYTES = 360;
 const NOTHING: readonly bigint[] = [];
 
 export class Leases {
-  /** Leases are numbered as they are granted: that is their order in a snapshot. By id, the number of each. */
+  /** Each lease's sequence number, by id. Leases are numbered as they are granted, which is their snapshot order. */
   readonly #numbers: Table;
-  /** By number, the id, the time to live and the renewal. */
+  /** Each lease's id, time to live and renewal, by sequence number. */
   readonly #records: Table;
-  /** For each key that has a lease, the id and the key, without a value. */
+  /** An entry without a value for each key that has a lease: the lease's id, followed by the key. */
   readonly #keys: Table;
   readonly #changed = new Set<bigint>();
   #granted = 0;
@@ -158,8 +158,8 @@ export class Leases {
   }
 
   /**
-   * Takes its first keys from a lease.
-   * @returns them without a copy, only for this tick of the event loop
+   * Detaches up to `max` keys from a lease.
+   * @returns the keys without a copy, valid only in this tick of the event loop
    */
   takeKeys(id: bigint, max: number): Uint8Array[] {
     const entries = this.#keys.peekKeys(keysOf(id), max);

@@ -87,7 +87,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     return this.#store.space;
   }
 
-  /** The receiver of responses to requests, and of changes; one at a time. */
+  /** Sets the listener for responses to requests, and for changes. It replaces the previous one. */
   listen(listener: (StoreListener & Partial<AnswerListener>) | (AnswerListener & Partial<StoreListener>)): void {
     const respond = listener.respond ?? listener.answer;
     this.#store.listener = {
@@ -141,8 +141,8 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
   }
 
   /**
-   * If a board is a member, nothing may be stored for clients.
-   * @throws {KvSessionsError} if this machine does
+   * Checks that no sessions or idempotency keys are stored if a board is a member, because boards keep none.
+   * @throws {KvSessionsError} otherwise
    */
   #checkKept(bytes: Uint8Array): void {
     this.#limited ||= isLimited(bytes);
@@ -177,7 +177,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     return this.space.history.log.bytes > LARGE_BYTES;
   }
 
-  /** Until a restoration has ended, reading keys or leases fails with a `StoreError`. */
+  /** Drops keys and leases to make room for a snapshot. Until that is restored, reads fail with a `StoreError`. */
   vacate(): void {
     this.#store.vacate();
     this.#digest = undefined;
@@ -206,7 +206,7 @@ function commandIn(bytes: Uint8Array): Uint8Array {
   return "command" in envelope ? envelope.command : new Uint8Array(0);
 }
 
-/** An error in the part before the store is an error of the snapshot, too. */
+/** Runs `read`, and converts an error in the sessions' part of a snapshot into a {@link KvSnapshotError}. */
 function namingFault(read: () => void): void {
   try {
     read();

@@ -34,7 +34,7 @@ export class RangeRead {
   #count = 0;
   #found: KeyValue[] = [];
   #taken = 0;
-  /** How many of them are part of the result, before it is cut. */
+  /** How many of the keys read belong to the result, before it is cut to the limit. */
   #wanted = 0;
   #isRead = false;
   #done = false;
@@ -67,7 +67,7 @@ export class RangeRead {
   }
 
   /**
-   * Continues for a short time.
+   * Reads for a short time.
    * @returns whether there is more to do
    */
   step(): boolean {
@@ -108,7 +108,7 @@ export class RangeRead {
     this.#from = next ?? this.#from;
   }
 
-  /** @returns what has to be sorted */
+  /** @returns the key-value pair, if it still has to be sorted */
   #take(address: Address): StoredKeyValue | undefined {
     const found = this.#space.keyValue(address, this.#request.keysOnly);
     if (!this.#isWanted(found)) return undefined;
@@ -180,7 +180,7 @@ function isWithin({ createRevision, modRevision }: KeyValue, request: RangeReque
   );
 }
 
-/** Undefined if the keys are needed in their own order. */
+/** The sorter for a range request; undefined if the keys are needed in their own order. */
 function sorterOf({ end, limit = 0, sort }: RangeRequest): Sorter<StoredKeyValue> | undefined {
   if (end === undefined || sort === undefined || (sort.target === "key" && !sort.descending)) return undefined;
   const order = ORDERS[sort.target];

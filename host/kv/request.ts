@@ -118,7 +118,7 @@ export function encodeRequest(asked: StoreRequest, requestId: RequestId): Uint8A
 }
 
 /**
- * Keys and values share the memory of the bytes.
+ * Decodes a request. Its keys and values share the memory of `bytes`.
  * @throws {StoreRequestError} that says what is wrong with the bytes
  */
 export function decodeRequest(bytes: Uint8Array): { readonly asked: StoreRequest; readonly requestId: RequestId } {
@@ -143,7 +143,7 @@ class RequestWriter extends FieldWriter {
     for (const item of items) write(item);
   }
 
-  /** Up to eight of them in a byte. */
+  /** Writes up to eight flags as one byte. */
   flags(...flags: readonly (boolean | undefined)[]): void {
     let byte = 0;
     for (let at = 0; at < flags.length; at++) if (flags[at] === true) byte |= 1 << at;

@@ -13,7 +13,7 @@ import { SessionMachine, SessionSnapshotError, SNAPSHOT_VERSION } from "../sessi
 import { splitImage } from "../storage/snapshot/image.js";
 import { AUTH_FORMAT, REVISION_FORMAT } from "./snapshot.js";
 
-/** Nothing is asked of the machine. */
+/** A placeholder for the codec of results, which are never encoded or decoded here. */
 const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
 
 /**
@@ -23,7 +23,7 @@ const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
 const REVISIONS_PER_MS = 100;
 const EPOCH = Date.UTC(2025, 0, 1);
 const MAX_RESTORED_REVISION = 2 ** 47;
-/** The jump if the time of day is of no use. */
+/** How far the revision jumps if the time of day gives no higher one. */
 const FALLBACK_JUMP = 1_000_000_000;
 
 export interface RestoreOptions {
@@ -35,15 +35,15 @@ export interface RestoreOptions {
 }
 
 export interface RestoredImage {
-  /** That of the new cluster; undefined for a state without revisions. */
+  /** The revision of the new cluster; undefined for a state without revisions. */
   readonly revision: number | undefined;
-  /** Users have to log in. */
+  /** Whether users have to log in. */
   readonly hasUsers: boolean;
-  /** As long as before. */
+  /** The changed image, which has the same length as the original. */
   readonly pieces: Iterable<Uint8Array>;
 }
 
-/** @param image of a snapshot, in pieces that need not be good for longer than until the next one */
+/** @param image a snapshot's image, in pieces that need to stay valid only until the next one */
 export function restoredImage(image: Iterable<Uint8Array>, options: RestoreOptions): RestoredImage {
   const pieces = image[Symbol.iterator]();
   let head = new Uint8Array(0);
@@ -112,7 +112,7 @@ function revisionAfter(backup: number, timeOfDay: number): number {
   return byTime > backup && byTime <= MAX_RESTORED_REVISION ? byTime : backup + FALLBACK_JUMP;
 }
 
-/** The part of the store, without a copy; undefined if it has not begun. */
+/** The store's part of a snapshot image, without a copy; undefined if the bytes end before it. */
 function storeIn(image: Uint8Array): Uint8Array | undefined {
   const whole = splitImage(image);
   if (whole === undefined) return undefined;

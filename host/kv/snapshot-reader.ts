@@ -24,7 +24,7 @@ export class SnapshotReader implements SnapshotSink {
   readonly #adopt: (space: KeySpace) => void;
   readonly #space: KeySpace;
   #next: Part = "head";
-  /** Begins with the bytes that have arrived and are not read yet: those of an incomplete part. */
+  /** The buffer, which begins with the unread bytes of an incomplete part. */
   #buffer: Uint8Array = NO_BYTES;
   #buffered = 0;
   /** Remaining parts of the present list, and the number of keys so far. */

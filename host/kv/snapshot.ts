@@ -44,7 +44,7 @@ const PIECE_RECORDS = 128;
 /** Bytes by which a piece may be longer than the one before it without taking memory again. */
 const SPARE_BYTES = 4 << 10;
 
-/** An abandoned snapshot must not keep history forever. */
+/** Ends the pin of a snapshot that was abandoned unread, so that it does not keep history forever. */
 const unread = new FinalizationRegistry<Pin>((pin) => pin.end());
 
 /** The present state, in pieces that may be read later. */
@@ -61,7 +61,7 @@ export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
   return pieces;
 }
 
-/** The pieces. Their pins end with the last piece, and when the reader gives up, also before the first. */
+/** Wraps a snapshot's pieces so that the pins end after the last piece, or whenever the reader gives up. */
 function pinned(
   head: IteratorResult<Uint8Array>,
   rest: Generator<Uint8Array>,

@@ -60,16 +60,16 @@ export interface StoreListener {
   /** Whether this client waits on this node. */
   awaits(requestId: RequestId): boolean;
   respond(requestId: RequestId, outcome: StoreOutcome, revision: number): void;
-  /** Something may have changed. */
+  /** Called when keys or leases may have changed. */
   changed(): void;
-  /** A snapshot replaced the state, or the state was given up for one. */
+  /** Called when a snapshot has replaced the state, or the state was dropped to make room for one. */
   restored(): void;
 }
 
 /** The client that waits for the outcome of a request. */
 interface Client {
   readonly requestId: RequestId;
-  /** That of the request's entry in the log. */
+  /** The log index of the request's entry. */
   readonly index: number;
   /** Whether the client waits on this node. */
   readonly wanted: boolean;
@@ -174,7 +174,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     this.listener?.changed();
   }
 
-  /** Passes over a command that was allowed by an outdated auth store, and tells its client. */
+  /** Skips a command that was authorized by an outdated auth store, and tells its client. */
   passOver(command: Uint8Array, { index }: EntryPosition): KvStoreResult {
     if (isRequest(command) && this.listener !== undefined) {
       const { requestId } = decodeRequest(command);

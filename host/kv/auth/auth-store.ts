@@ -18,20 +18,20 @@ export interface Permission extends KeyRange {
 
 export interface User {
   readonly name: string;
-  /** A hash of it (passwords.ts); "" for a user who is known by a certificate alone. */
+  /** The password's hash (passwords.ts); "" for a user who is known by a certificate alone. */
   readonly password: string;
-  /** The revision of the auth store that brought the user, or the password: earlier tokens are no longer valid. */
+  /** The auth store revision that added the user or changed the password. Earlier tokens are invalid. */
   readonly since: number;
-  /** In their order. */
+  /** The user's roles, sorted by name. */
   readonly roles: readonly string[];
 }
 
 export interface AuthStore {
-  /** Whether they apply. */
+  /** Whether authentication is turned on. */
   readonly isEnabled: boolean;
-  /** Rises with every change, from 1. */
+  /** The auth store's revision, which starts at 1 and rises with every change. */
   readonly revision: number;
-  /** Signs tokens; empty before authentication was enabled for the first time. */
+  /** The key that signs tokens; empty before authentication was enabled for the first time. */
   readonly secret: Uint8Array;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
@@ -45,7 +45,7 @@ export const EMPTY_AUTH_STORE: AuthStore = {
   roles: new Map(),
 };
 
-/** A change that is carried out as it is asked for. */
+/** A change of users or roles that needs no password hash or secret, and so goes into the log as requested. */
 export type PasswordlessChange =
   | { readonly kind: "disable" }
   | { readonly kind: "deleteUser"; readonly user: string }
@@ -54,7 +54,7 @@ export type PasswordlessChange =
   | { readonly kind: "grantPermission"; readonly role: string; readonly permission: Permission }
   | { readonly kind: "revokePermission"; readonly role: string; readonly range: KeyRange };
 
-/** A change as it stands in the log: everything random in it was drawn before. */
+/** A change of users or roles as the log has it, with password hashes and secrets already made. */
 export type AuthChange =
   | PasswordlessChange
   | { readonly kind: "enable"; readonly secret: Uint8Array }
@@ -152,7 +152,7 @@ export function roleOf({ roles }: AuthStore, name: string): readonly Permission[
   throw new StoreError("ErrRoleNotFound", `there is no role ${quoted(name)}`);
 }
 
-/** Somebody has to be able to change the auth store again. */
+/** Throws unless the user root exists and has the role root, so that the auth store can still be changed. */
 function expectRoot({ users }: AuthStore): void {
   const root = users.get(ROOT);
   if (root === undefined) throw new StoreError("ErrRootUserNotExist", "there is no user root: add it first");
@@ -169,7 +169,7 @@ function expectDisabled({ isEnabled }: AuthStore, what: string): void {
   );
 }
 
-/** One permission for each range. */
+/** Adds a permission to a role's list, replacing any for the same range. */
 function withPermission(permissions: readonly Permission[], given: Permission): readonly Permission[] {
   const { end, key, kind } = given;
   const last = endOf(given);

@@ -15,18 +15,15 @@ export type Identity =
   | {
       readonly kind: "user";
       readonly name: string;
-      /**
-       * The auth store's revision that brought the password which was shown; undefined for a certificate, which needs
-       * none.
-       */
+      /** The auth store revision that set the password which the caller presented; undefined for a certificate. */
       readonly since: number | undefined;
     }
-  /** Nobody who is known, and why. */
+  /** An unauthenticated caller, with the error that says why. */
   | { readonly kind: "stranger"; readonly problem: StoreError };
 
 /** A permission that a request requires. */
 export type RequiredPermission =
-  /** All keys of a range. */
+  /** Permission to read or write all keys of a range. */
   | (KeyRange & { readonly kind: "read" | "write" })
   /** The keys of a lease, which may be many: `from` finds the first of them that is not below a key. */
   | {
@@ -34,14 +31,14 @@ export type RequiredPermission =
       readonly access: "read" | "write";
       readonly from: (key: Uint8Array) => Uint8Array | undefined;
     }
-  /** To be some user. */
+  /** Requires only that the caller is logged in as some user. */
   | { readonly kind: "login" }
-  /** Administration: to have the role root. */
+  /** Requires the role root, for administration. */
   | { readonly kind: "root" }
-  /** To see a user, or a role: who has it may. */
+  /** Permission to see a user or a role, which that user, or a holder of that role, has. */
   | { readonly kind: "user" | "role"; readonly name: string };
 
-/** Keys from `from` up to, but not with, `to`; without an end if that is undefined. */
+/** The keys from `from` up to `to`, exclusive; without an upper limit if `to` is undefined. */
 interface Span {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
@@ -55,10 +52,10 @@ interface Grants {
 
 const NO_KEY = new Uint8Array(0);
 
-/** Made when they are first asked for; an auth store never changes. */
+/** A cache of each user's merged permissions, by auth store. An auth store never changes. */
 const grantsOfStore = new WeakMap<AuthStore, Map<string, Grants>>();
 
-/** Why somebody may not do all of this; undefined if they may. */
+/** Checks an identity against the required permissions. Returns the error, or undefined if it has them all. */
 export function authorize(
   authStore: AuthStore,
   identity: Identity,
@@ -138,7 +135,7 @@ function covers(spans: readonly Span[], range: KeyRange): boolean {
   );
 }
 
-/** The first of some keys that none of the spans has. It looks at a key for each span, and not at all of them. */
+/** The first key of a sorted set that lies in none of the spans. It looks up one key per span, not every key. */
 function firstOutside(
   spans: readonly Span[],
   from: (key: Uint8Array) => Uint8Array | undefined,
@@ -170,7 +167,7 @@ function grantsOf(authStore: AuthStore, name: string): Grants {
   return grants;
 }
 
-/** Ranges that overlap or touch count as one: a request may need more than one permission gives. */
+/** Merges ranges that overlap or touch, because a request may span several permissions. */
 function joined(ranges: readonly KeyRange[]): readonly Span[] {
   const spans: Span[] = [];
   for (const range of [...ranges].sort((one, other) => compareBytes(one.key, other.key))) {

@@ -60,7 +60,7 @@ export function readChange(reader: FieldReader): AuthChange {
   }
 }
 
-/** Equal auth stores have equal bytes. */
+/** Encodes an auth store. Equal auth stores have equal bytes. */
 export function encodeAuthStore({ isEnabled, revision, roles, secret, users }: AuthStore): Uint8Array {
   const writer = new FieldWriter();
   writer.u8(Number(isEnabled));

@@ -1,6 +1,6 @@
 /** The allocator interface: the source of memory for a store's records and index. */
 
-/** Records and indexes get separate memory, because an index lives much longer than most records. */
+/** The purpose of a block of memory. The index gets separate memory, because it outlives most records. */
 export type Use = "records" | "index";
 
 export interface Allocator {
@@ -13,7 +13,7 @@ export interface Allocator {
   take<Owner extends object>(use: Use, length: number, make: (buffer: ArrayBuffer, offset: number) => Owner): Owner;
 }
 
-/** Each owner has a buffer of its own, which the garbage collector frees. */
+/** The default allocator: each block is a buffer of its own, which the garbage collector frees. */
 export const OWN_BUFFERS: Allocator = {
   take: (_use, length, make) => make(new ArrayBuffer(length), 0),
 };

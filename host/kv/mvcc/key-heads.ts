@@ -1,6 +1,6 @@
 /**
- * The heads of the entries of a node of the index, see {@link headOf}: a fixed number of words in rising order. Behind the last
- * entry they are {@link NO_HEAD}, so a search need not know how many there are.
+ * The search among the heads (see {@link headOf}) of an index node's entries: a fixed number of words in rising order.
+ * After the last entry they are {@link NO_HEAD}, so a search need not know how many there are.
  */
 
 /** The maximum number of entries in a node. One more fits until the node is split. */

@@ -16,10 +16,10 @@ import { shownVersion } from "./revisions.js";
 
 /** A segment is cleared when less than this share of it is in use. */
 const SPARSE = 2 / 3;
-/** A version stays at this number: a record has no room for more, and 0 would delete the key. */
+/** The highest version of a key, at which it stays: a record has no room for more, and 0 means deleted. */
 const MAX_VERSION = 2 ** 32 - 1;
 
-/** A change, without what follows from the state. */
+/** A change of one key, without the fields that follow from the current state. */
 export interface Change {
   readonly key: Uint8Array;
   /** The change's number: that of the previous one if they belong together, otherwise a higher one. */
@@ -41,7 +41,7 @@ export interface Position {
 
 /** Protects history from compaction. */
 export interface Pin {
-  /** The state at this change is kept. It may be raised. */
+  /** The change whose state is kept. The pin's holder may raise it. */
   revision: number;
   end(): void;
 }
@@ -49,9 +49,9 @@ export interface Pin {
 export class KeyHistory {
   readonly log: RecordLog;
   readonly #index: KeyIndex;
-  /** The number of the latest change that is complete: what readers see. */
+  /** The number of the latest complete change, which readers see. */
   revision = 0;
-  /** The number of the latest change of all: what its author sees. */
+  /** The number of the latest change, complete or not, which the request in progress sees. */
   latest = 0;
   #isOpen = false;
   /** Changes up to here came before revisions and versions were counted (revisions.ts). */
@@ -63,7 +63,7 @@ export class KeyHistory {
   #last: Segment | undefined;
   /** Segments for records that are still needed although the changes around them are not. */
   #base: Segment | undefined;
-  /** Changes up to here may be compacted. */
+  /** Changes up to this number may be compacted. */
   #limit = 0;
   readonly #pins = new Set<Pin>();
   /** The next record that drops its link to the one before. */
@@ -91,7 +91,7 @@ export class KeyHistory {
     return Math.max(0, this.log.live - this.newestBytes);
   }
 
-  /** The last change of the segment in which the first `bytes` of all changes end. */
+  /** The number of the change that lies about `bytes` into the history, rounded up to the end of a segment. */
   changeAfter(bytes: number): number {
     let segment = this.#first;
     let left = bytes;
@@ -107,19 +107,19 @@ export class KeyHistory {
     return this.#isOpen;
   }
 
-  /** The latest change will go on later: hides what it has written since change `before`. */
+  /** Pauses the change in progress: readers see only the changes up to `before` until it is complete. */
   suspend(before: number): void {
     this.revision = before;
     this.#isOpen = true;
   }
 
-  /** The latest change is complete. */
+  /** Marks the change in progress as complete, so that readers see it. */
   complete(): void {
     this.revision = this.latest;
     this.#isOpen = false;
   }
 
-  /** All changes up to this one are there, whether or not they have left records. */
+  /** Advances the change counter to `revision`, whether or not the changes up to it have left records. */
   reach(revision: number): void {
     this.revision = revision;
     this.latest = revision;
@@ -238,7 +238,7 @@ export class KeyHistory {
     }
   }
 
-  /** Changes before `revision` are no longer needed, except by holders of a {@link Pin}. */
+  /** Allows the changes before `revision` to be freed, except for holders of a {@link Pin}. */
   release(revision: number): void {
     this.#limit = Math.max(this.#limit, revision);
   }
@@ -287,7 +287,7 @@ export class KeyHistory {
     this.#index.set(fields.key, address, wasLive);
   }
 
-  /** Adds a record to those that are still needed although the changes around them are not. */
+  /** Appends a record to the base segments, which hold the records that outlive the compacted changes around them. */
   #settle(fields: Parameters<RecordLog["append"]>[1]): Address {
     const address = this.log.append(this.#base, fields, 0);
     const segment = this.log.segmentOf(address);
@@ -300,7 +300,7 @@ export class KeyHistory {
   }
 
   /**
-   * The next change up to `limit` drops its link to the record before.
+   * Cuts the link from the next change up to `limit` to its key's previous record.
    * @returns false if there is none
    */
   #mark(limit: number): boolean {
@@ -363,15 +363,17 @@ export class KeyHistory {
     if (segment.isSettled) this.#settled(segment);
   }
 
-  /** Nothing more is appended to the segment, and its records are no longer needed as changes. */
+  /** Marks a segment as settled: nothing is appended, and its records are no longer needed as changes. */
   #settled(segment: Segment): void {
     segment.isSettled = true;
     if (segment.live < segment.end * SPARSE) this.#sparse.add(segment);
   }
 }
 
-/** Otherwise, an earlier segment with a key that stays would keep this one, and all later ones, in memory. The segment still leads a
- * reader at its end to the next one. */
+/**
+ * Takes a segment out of the list of changes. Otherwise, an earlier segment with a key that stays would keep this one,
+ * and all later ones, in memory. The segment still leads a reader at its end to the next one.
+ */
 function unlink(segment: Segment): void {
   const { before, next } = segment;
   if (before !== undefined) before.next = next;

@@ -52,7 +52,7 @@ class Branch {
     return this.likelyChildOf(key);
   }
 
-  /** The same for a key that begins like all bounds, as nearly all keys do. */
+  /** Like {@link childOf}, but assumes that `key` has the bounds' common prefix, as nearly all keys do. */
   likelyChildOf(key: Uint8Array): number {
     const { bounds, size } = this;
     const shared = this.#shared;
@@ -68,7 +68,7 @@ class Branch {
     return low;
   }
 
-  /** Makes the heads for the present bounds. */
+  /** Recomputes the common prefix and the heads after the bounds have changed. */
   align(): void {
     const { bounds } = this;
     this.#shared = sharedBytes(bounds[1] ?? NO_BYTES, bounds.at(-1) ?? NO_BYTES);
@@ -101,11 +101,11 @@ export class KeyIndex {
   readonly #leaves: Leaves;
   #root: Node;
   #size = 0;
-  /** How the entry changes the counts on its path. */
+  /** By how much the entry being set changes the counts of live keys on its path. */
   #difference = 0;
   /** The key that was looked for last, if no entry was added or removed since: it is often the next one that is set. */
   #sought: Uint8Array | undefined;
-  /** The nodes above it, as many as #depth says, its leaf, and the result of the search there. */
+  /** The branches above the key that was looked for last (`#depth` of them), its leaf, and its position there. */
   readonly #path: Branch[] = [];
   #depth = 0;
   #leaf: Leaf;
@@ -148,7 +148,7 @@ export class KeyIndex {
     return at < 0 ? 0 : node.address(at);
   }
 
-  /** The same, and fast for keys that are looked for in their order: the next one is often beside the last. */
+  /** The newest record of a key, or 0, like {@link find}. It is faster when keys are looked up in ascending order. */
   findNext(key: Uint8Array): Address {
     const leaf = this.#leaf;
     const at = this.#at + 1;
@@ -196,7 +196,7 @@ export class KeyIndex {
     return true;
   }
 
-  /** Changes the counts of the nodes above the last key. */
+  /** Adds `#difference` to the live counts of the branches above the last key. */
   #count(): void {
     for (let at = 0; at < this.#depth; at++) (this.#path[at] as Branch).live += this.#difference;
   }
@@ -253,7 +253,7 @@ export class KeyIndex {
     return node.size > WIDTH ? this.#splitLeaf(node, span, ~at + 1 === node.size) : undefined;
   }
 
-  /** Sets the address of a key for which a search in the leaf came to `at`. */
+  /** Sets a key's address in a leaf, given the result `at` of searching for the key there. */
   #enter(leaf: Leaf, at: number, key: Uint8Array, address: Address): void {
     leaf.live += this.#difference;
     if (at >= 0) {
@@ -265,7 +265,7 @@ export class KeyIndex {
     this.#sought = undefined;
   }
 
-  /** Keys that are added in order fill each node before the next begins. */
+  /** Splits a full leaf: in the middle, or at its end if keys are added in order, so that each leaf stays full. */
   #splitLeaf(leaf: Leaf, { end, from }: Span, atEnd: boolean): Split {
     const node = this.#leaves.take();
     node.take(leaf, atEnd ? WIDTH : WIDTH / 2);

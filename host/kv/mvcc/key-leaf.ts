@@ -4,7 +4,7 @@ import type { Allocator } from "./allocator.js";
 import { endOfHead, headsBelow, NO_HEAD, WIDTH } from "./key-heads.js";
 import type { Address } from "./record-log.js";
 
-/** Words of a leaf: the heads of its entries, and then their addresses. */
+/** Where a leaf's addresses begin among its words, after the heads of its entries. */
 const ADDRESSES = WIDTH + 1;
 const LEAF_WORDS = 2 * ADDRESSES;
 /** The maximum number of leaves that share an array: a few large ones cost the garbage collector less than many small ones. */
@@ -17,7 +17,7 @@ export class Leaf {
   live = 0;
   /** How many bytes all keys that belong here share. */
   shared = 0;
-  /** Has the leaf's words from `#begin` on. */
+  /** The shared array that holds this leaf's words from `#begin` on. */
   readonly #words: Uint32Array;
   readonly #begin: number;
 
@@ -104,7 +104,7 @@ export class Leaves {
     return new Leaf(words, 0);
   }
 
-  /** An empty leaf is no longer part of the index. */
+  /** Takes back an empty leaf that is no longer part of the index, for reuse. */
   release(leaf: Leaf): void {
     leaf.live = 0;
     leaf.shared = 0;

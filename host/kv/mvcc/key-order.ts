@@ -2,7 +2,7 @@
 
 const HEAD_BYTES = 4;
 
-/** Below 0 if `left` comes first. The first `from` bytes are known to be equal. */
+/** Compares two keys: below 0 if `left` comes first. The first `from` bytes are known to be equal. */
 export function compareBytes(left: Uint8Array, right: Uint8Array, from = 0): number {
   const shared = Math.min(left.length, right.length);
   for (let i = from; i < shared; i++) {

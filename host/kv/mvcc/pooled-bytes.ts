@@ -1,6 +1,6 @@
 /** Byte arrays from Node's pool of short buffers. They are plain `Uint8Array`s, so that the store sees one kind of array. */
 
-/** The caller must write every byte. */
+/** An uninitialized array from Node's buffer pool. The caller must write every byte. */
 export function pooledBytes(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(length);
   return new Uint8Array(buffer, byteOffset, length);

@@ -44,9 +44,9 @@ const SEGMENT_BYTES = UNIT_BYTES << SEGMENT_BITS;
 const FIRST_SEGMENT_BYTES = 8192;
 const SEGMENTS_AT_LEAST = 8;
 const OFFSET_MASK = (1 << SEGMENT_BITS) - 1;
-/** 32 GiB in all. */
+/** The maximum number of segments: 32 GiB in all. */
 const MAX_SEGMENTS = 1 << 15;
-/** A key may be written any number of times. Its depth wraps around at this number, which only makes some jumps shorter. */
+/** A record's depth wraps around at this number, so a key may be written any number of times. */
 const DEPTHS = 1 << 30;
 
 /** The position of a record. */
@@ -238,7 +238,7 @@ export class RecordLog {
     return isDeadIn(this.segmentOf(address), offsetOf(address));
   }
 
-  /** The record is no longer needed. */
+  /** Marks a record as dead, and no longer counts its bytes as live. */
   kill(address: Address): void {
     const segment = this.segmentOf(address);
     const at = offsetOf(address);
@@ -304,7 +304,7 @@ function joinsJumps(depth: number): boolean {
   return false;
 }
 
-/** Not where it is thrown: V8 would make the text of the address each time, needed or not. */
+/** The error for an address in freed memory. Inlined, V8 would format the address each time, needed or not. */
 function lostMemory(address: Address): Error {
   return new Error(`the store refers to memory that it has given back, at ${address}`);
 }

@@ -16,7 +16,7 @@ const VERSION = 12;
 const REVISION = 16;
 const CREATED = 20;
 const INDEX = 24;
-/** u16 each: the high parts of revision, created and index, and the flags. */
+/** The offsets of four u16 fields: the high parts of revision, created and index, and the flags. */
 const REVISION_HIGH = 28;
 const CREATED_HIGH = 30;
 const INDEX_HIGH = 32;
@@ -41,7 +41,7 @@ export interface RecordFields {
   readonly revision: number;
   /** The number of the change that created the key; 0 if this one deletes it. */
   readonly created: number;
-  /** 0 if the key is deleted. */
+  /** How many times the key has been set since it was created; 0 if the record deletes it. */
   readonly version: number;
   /** The log entry that made the change. */
   readonly index: number;
@@ -75,7 +75,7 @@ export class Segment implements Block {
 
   constructor(
     readonly id: number,
-    /** Later segments have higher numbers, while ids are reused. */
+    /** The segment's sequence number. Unlike its id, it is never reused. */
     readonly birth: number,
     readonly block: Block,
   ) {
@@ -149,7 +149,7 @@ export function isDeadIn({ view }: Block, at: number): boolean {
   return (view.getUint16(at + FLAGS, true) & DEAD) !== 0;
 }
 
-/** The record is no longer needed. */
+/** Sets the flag that says that a record is no longer needed. */
 export function markDead({ view }: Block, at: number): void {
   view.setUint16(at + FLAGS, view.getUint16(at + FLAGS, true) | DEAD, true);
 }

@@ -8,7 +8,7 @@ import { type Block, revisionIn, versionIn } from "./record.js";
 
 export const FIRST_REVISION = 1;
 
-/** The revision of a change. */
+/** The revision that clients see for an internal change number. */
 export function shownRevision(change: number, origin: number): number {
   return change <= origin ? FIRST_REVISION : change - origin + FIRST_REVISION;
 }

@@ -11,9 +11,9 @@ import { MessageChannel } from "node:worker_threads";
 import { TIME_SLICER } from "../../base/time-slicer.js";
 import { type Allocator, OWN_BUFFERS, type Use } from "./allocator.js";
 
-/** glibc maps a buffer of this size by itself. Smaller ones would be in its heap, which it may shrink by a GiB in one call. */
+/** The size of a slab. glibc maps so large a buffer separately, outside its heap, whose shrinking can be slow. */
 export const SLAB_BYTES = 32 << 20;
-/** A small store has only shorter blocks, and needs no slab. */
+/** Shorter blocks get buffers of their own, so a small store needs no slab. */
 export const MIN_BLOCK_BYTES = 64 << 10;
 /** The time between the releases of two slabs, in ms. */
 const RELEASE_MS = 50;
@@ -27,7 +27,7 @@ interface Taken {
 
 class Slab {
   readonly buffer = new ArrayBuffer(SLAB_BYTES);
-  /** Sorted by position. */
+  /** The blocks in use, sorted by position. */
   #blocks: Taken[] = [];
   #used = 0;
 
@@ -60,11 +60,12 @@ class Slab {
 }
 
 export class Slabs implements Allocator {
-  /** A block comes from the first one that has room, so that the last ones become empty. */
+  /** The slabs. A block comes from the first one that has room, so that the last ones become empty. */
   readonly #slabs: Slab[] = [];
   /**
-   * Observes while there are slabs. A FinalizationRegistry would be simpler. But V8 stops calling all finalizers of a process once any
-   * registry is collected while one of its own is due, and then no block would ever come back.
+   * Observes garbage collections while there are slabs. A FinalizationRegistry would be simpler. But V8 stops calling
+   * all finalizers of a process once any registry is collected while one of its own is due, and then no block would
+   * ever come back.
    */
   readonly #collections = new PerformanceObserver((list) => {
     if (list.getEntries().some(isFullCollection)) void this.#reclaim();
@@ -79,7 +80,7 @@ export class Slabs implements Allocator {
     return this.#slabs.length * SLAB_BYTES;
   }
 
-  /** Bytes of the blocks that have not come back. */
+  /** Bytes of the blocks that have not been reclaimed. */
   get used(): number {
     return this.#slabs.reduce((sum, { used }) => sum + used, 0);
   }
@@ -123,10 +124,10 @@ export class Slabs implements Allocator {
   }
 }
 
-/** For all stores of this process. */
+/** The allocator that all stores of this process share. */
 export const SLABS = new Slabs();
 
-/** Only a full collection clears weak references. */
+/** Whether a garbage collection was a full one, the only kind that clears weak references. */
 function isFullCollection(entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean {
   return entry.detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

@@ -7,11 +7,11 @@ const STEP_BYTES = 4 << 20;
 export class Sorter<Value> {
   readonly #order: (left: Value, right: Value) => number;
   readonly #limit: number;
-  /** Each is sorted. */
+  /** The sorted runs that are still to be merged. */
   #runs: Value[][] = [];
   #merging: Generator<undefined, void> | undefined;
   #stepValues = STEP_VALUES;
-  /** How many values it holds, at most. */
+  /** An upper bound on the number of values that the sorter holds. */
   size = 0;
 
   /** @param limit how many values are needed: those that come first */
@@ -32,7 +32,7 @@ export class Sorter<Value> {
   }
 
   /**
-   * Continues for a short time, once all values are there.
+   * Merges for a short time. Call it once all values have been added.
    * @returns whether there is more to do
    */
   step(): boolean {
@@ -40,7 +40,7 @@ export class Sorter<Value> {
     return this.#merging.next().done !== true;
   }
 
-  /** The values that come first, once there is nothing more to do. */
+  /** The first `limit` values in order, once `step` has returned false. */
   get sorted(): readonly Value[] {
     return this.#runs[0] ?? [];
   }

@@ -24,12 +24,12 @@ export class StoredKeyValue implements KeyValue {
     this.#origin = origin;
   }
 
-  /** Each read makes a copy. */
+  /** The key. Each read makes a copy. */
   get key(): Uint8Array {
     return copyOf(this.peekKey());
   }
 
-  /** Each read makes a copy. */
+  /** The value. Each read makes a copy. */
   get value(): Uint8Array {
     return copyOf(this.peekValue());
   }
@@ -65,7 +65,7 @@ export class StoredKeyValue implements KeyValue {
   }
 }
 
-/** The same without the value. */
+/** A {@link StoredKeyValue} with an empty value, for results that have keys only. */
 export class StoredKey extends StoredKeyValue {
   override get value(): Uint8Array {
     return NO_BYTES;

@@ -42,7 +42,7 @@ export class Table {
     this.deleteAll([key]);
   }
 
-  /** Faster than deleting them one by one, because the remaining records are not moved in between. */
+  /** Deletes several keys. It is faster than one by one, because the remaining records are not moved in between. */
   deleteAll(keys: readonly Uint8Array[]): void {
     const revision = this.history.revision + 1;
     for (const key of keys) this.history.delete({ key, index: 0, revision });
