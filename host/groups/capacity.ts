@@ -2,8 +2,10 @@
 
 import type { Capacity } from "../core/plan.js";
 
-/** For one of many groups: about 32 KiB of arena, commands of up to 4 KB, rest after three idle heartbeats. The
- * timeouts are long, because all groups of a process may wake at once when another process ends. */
+/**
+ * The default memory plan of a group's node: about 32 KiB of arena, commands of up to 4 KB, and quiescence after three
+ * idle heartbeats. The timeouts are long, because all groups of a process may wake at once when another process ends.
+ */
 export const GROUP_CAPACITY: Capacity = {
   nodes: 5,
   windowEntries: 64,

@@ -2,7 +2,7 @@
  * Many groups in one process: each group's node has its own leader, log and state machine. They share one core instance
  * with all their arenas, one transport, one write-ahead log, and one alarm.
  *
- * A host has one node id, which its nodes use in all groups. Groups that rest cost memory and nothing else.
+ * A host has one node id, which its nodes use in all groups. Quiescent groups cost memory and nothing else.
  */
 
 import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
@@ -41,26 +41,28 @@ export interface GroupHostOptions extends GroupTimersOptions {
   readonly cluster: bigint;
   /** This host's id, which is also that of its nodes in all groups. */
   readonly id: NodeId;
-  /** The host starts and stops it. */
+  /** The transport that all groups share. The host starts and stops it. */
   readonly transport: Transport;
-  /** The host opens and closes it. */
+  /** The write-ahead log that all groups share. The host opens and closes it. */
   readonly wal: GroupWal;
   /** The clock; only this host may use it. Default: RealTimers. */
   readonly clock?: Timers;
-  /** Fields that differ from GROUP_CAPACITY. */
+  /** The fields of the nodes' memory plan that differ from GROUP_CAPACITY. */
   readonly capacity?: Partial<Capacity>;
   readonly core?: CoreModule;
-  /** A group's node cannot continue and has stopped. The others continue, unless the log failed, which stops all.
-   * Without this handler, the error is thrown where nobody can catch it. */
+  /**
+   * Called when a group's node cannot continue, and has stopped. The others continue, unless the log failed, which
+   * stops all. Without this handler, the error is thrown where nobody can catch it.
+   */
   readonly onFailure?: (group: number, error: NodeFailedError) => void;
   /** Receives the notices about the shared log, and those of each group that has no `onNotice` of its own. Default: process warnings. */
   readonly onNotice?: (notice: GroupNotice) => void;
-  /** For the host and its nodes. Simulations replace it. */
+  /** The clocks, scheduling and randomness of the host and its nodes. Simulations replace it. */
   readonly runtime?: Runtime;
 }
 
 export interface GroupNotice extends NodeNotice {
-  /** Undefined for a notice about the shared log. */
+  /** The group that the notice is about; undefined for a notice about the shared log. */
   readonly group: number | undefined;
 }
 
@@ -68,9 +70,9 @@ export interface GroupNotice extends NodeNotice {
 export interface GroupHostHealth {
   /** Whether the shared log or a group has damage that is not repaired yet. */
   readonly isDamaged: boolean;
-  /** The groups with such damage, added or not. */
+  /** The groups with damage that is not repaired yet, whether or not they have been added to the host. */
   readonly damagedGroups: readonly number[];
-  /** Those that wait for entries of which no member has a copy. */
+  /** The groups that wait for entries of which no member has a copy. */
   readonly groupsWithLostEntries: readonly number[];
   /** The groups whose members' states differ. */
   readonly corruptGroups: readonly number[];
@@ -78,7 +80,7 @@ export interface GroupHostHealth {
   readonly mayLackGroups: boolean;
   /** How often damage was found. */
   readonly damageFound: number;
-  /** How often it was repaired. */
+  /** How often damage was repaired. */
   readonly repairs: number;
 }
 
@@ -95,7 +97,7 @@ interface Placed<Result> {
   readonly arena: Arena;
 }
 
-/** The header of a message has 32 bits for it. */
+/** The highest group number: a message's header has 32 bits for it. */
 const MAX_GROUP = 0xffffffff;
 const OPTIONS = [
   "cluster",
@@ -133,7 +135,7 @@ export class GroupHost<Result> {
   readonly #waiting = new Set<number>();
   /** The groups that {@link recover} is changing. */
   readonly #recovering = new Set<number>();
-  /** Of the shared log, and of the nodes that are gone. */
+  /** The counts of damage and repairs in the shared log, and in the nodes that are gone. */
   #damageFound = 0;
   #repairs = 0;
   #stage: "new" | "running" | "stopped" = "new";
@@ -258,7 +260,7 @@ export class GroupHost<Result> {
     await wal.flush();
   }
 
-  /** Damage, repairs, and the results of comparing states. `node(group).health` has those of one group. */
+  /** The host's damage, repairs, and results of comparing states. `node(group).health` has those of one group. */
   get health(): GroupHostHealth {
     const { wal } = this.#options;
     const nodes = [...this.#groups].map(([group, { node }]) => ({ group, health: node.health }));
@@ -297,8 +299,10 @@ export class GroupHost<Result> {
   /** Stops a group's node and frees its arena. The node object must not be used afterwards. What it wrote stays in the
    * log, and `add` continues from it. */
   close(group: number): Promise<void>;
-  /** Stops like {@link stop}. With `handOver`, a leader first transfers leadership, if another member can take over in
-   * time. That goes for all groups that this host leads, at the same time. */
+  /**
+   * Stops the host like {@link stop}. With `handOver`, all groups that it leads first transfer their leadership, at the
+   * same time, if another member can take over in time.
+   */
   close(options: { readonly handOver?: boolean }): Promise<void>;
   close(what: number | { readonly handOver?: boolean }): Promise<void> {
     return typeof what === "object" ? this.#stop(what) : this.#closeGroup(what);
@@ -378,7 +382,7 @@ export class GroupHost<Result> {
     void node.repaired().then(() => this.#waiting.delete(group));
   }
 
-  /** No caller waits for this start any more. */
+  /** Reports the failure of a node's start for which no caller waits any more. */
   #failedToStart(group: number, cause: unknown): void {
     if (cause instanceof StoppedError) return;
     const error = new NodeFailedError(`the node could not start: ${reasonOf(cause)}`, { cause });
@@ -423,7 +427,7 @@ export class GroupHost<Result> {
     this.#instance.release(address, size);
   }
 
-  /** A peer cannot be reached: a quiescent group needs to know only if that is its leader. */
+  /** Whether a group must be told that a peer is unreachable. A quiescent group cares only about its leader. */
   #concerns(group: number, peer: NodeId): boolean {
     const placed = this.#groups.get(group);
     if (placed === undefined) return false;

@@ -5,7 +5,7 @@
 
 import type { NodeId } from "../traits/transport.js";
 
-/** Most bytes to collect, as many as a few writes to a socket take; further ones do not wait. */
+/** The maximum number of bytes to collect: a few writes to a socket. Beyond it, messages are sent at once. */
 const MAX_BYTES = 256 * 1024;
 
 interface Letter {
@@ -48,13 +48,13 @@ export class Outbox {
     });
   }
 
-  /** Sends everything, in the order in which it came. */
+  /** Sends all collected messages, in order. */
   flush(): void {
     for (const { end, from, to } of this.#letters) this.#send(to, this.#bytes.subarray(from, end));
     this.clear();
   }
 
-  /** Drops everything. */
+  /** Drops all collected messages. */
   clear(): void {
     this.#letters.length = 0;
     this.#end = 0;

@@ -16,7 +16,7 @@ export interface RecoverOptions {
   readonly members: readonly MemberInfo[];
   /** The group's snapshots on this host, if it has any. */
   readonly snapshots?: SnapshotStore;
-  /** Only tell what would be left. */
+  /** Only reports what a recovery would leave, and changes nothing. */
   readonly dryRun?: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface GroupRecovery {
   readonly lastTerm: number;
   /** The index of the newest intact snapshot; 0 without one. */
   readonly snapshotIndex: number;
-  /** These entries become empty: their commands have no effect. Later entries stay. */
+  /** The ranges of entries that become empty, so that their commands have no effect. Later entries stay. */
   readonly dropped: readonly IndexRange[];
   /** Whether there may have been entries after `lastIndex`. */
   readonly hasLostTail: boolean;

@@ -7,11 +7,11 @@ import type { Runtime } from "../node/runtime.js";
 import type { GroupWal } from "./wal/wal.js";
 
 const STEP_MS = 1000;
-/** The work of a pass in one step: four chunks of 256 KiB, or the small snapshots of sixteen groups. */
+/** The budget of one scrubbing step: four chunks of 256 KiB, or the small snapshots of sixteen groups. */
 const STEP_COST = 16;
 const CHUNK_COST = 4;
 const GROUP_COST = 1;
-/** After a pass, the files rest for so many steps, and for so many more for each step that the pass took. */
+/** The pause after a scrubbing pass, in steps: a fixed part, and a part for each step that the pass took. */
 const REST_STEPS = 5;
 const REST_PER_STEP = 4;
 

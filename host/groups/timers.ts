@@ -18,9 +18,9 @@ export interface GroupTimersOptions {
 }
 
 const DEFAULT_TICK_MS = 10;
-/** The kind with which the alarm is armed. */
+/** The timer kind with which the one shared alarm is armed. */
 const ALARM = 0;
-/** Not in the heap. */
+/** The heap position of a timer that is not in the heap. */
 const NOWHERE = -1;
 
 interface Slot {
@@ -169,7 +169,7 @@ class NodeTimers implements Timers {
     this.#fired = fired;
   }
 
-  /** Has no effect before `start` and after `stop`. */
+  /** Arms a timer. It has no effect before `start` and after `stop`. */
   arm(kind: number, delay: number, jitter: number): void {
     if (this.#fired !== undefined) this.#timers.arm(this.#slot(kind), delay, jitter);
   }

@@ -58,7 +58,7 @@ export class GroupTransport {
     });
   }
 
-  /** Messages that have not been sent yet are dropped. */
+  /** Stops the underlying transport. Messages that have not been sent yet are dropped. */
   stop(): Promise<void> {
     this.#outbox.clear();
     return this.#transport.stop();
@@ -69,13 +69,13 @@ export class GroupTransport {
     return new Port(this, group);
   }
 
-  /** A port starts receiving. */
+  /** Registers a group's port, so that it receives the group's messages. */
   attach(group: number, port: Port): void {
     if (this.#ports.has(group)) throw new Error(`group ${group} already has a node on this host`);
     this.#ports.set(group, port);
   }
 
-  /** A port ends: its peers are forgotten, unless other groups have them. */
+  /** Unregisters a group's port, and forgets its peers unless other groups have them. */
   detach(group: number, port: Port): void {
     if (this.#ports.get(group) === port) this.#ports.delete(group);
     for (const [peer, groups] of [...this.#peers]) if (groups.has(group)) this.removePeer(group, peer);

@@ -19,10 +19,10 @@ import { decodeRow, type Head, ROW_BYTES, RowKind } from "./head.js";
 
 export const HEADS_NAME = "heads";
 export const JOURNAL_NAME = "heads.journal";
-/** Directories without a journal have this second copy of `heads`. */
+/** The name of a second copy of `heads`, which only directories without a journal have. */
 export const OBSOLETE_NAME = "heads.copy";
 
-/** The effect of one batch. The removals come first. */
+/** The changes that one batch of the log makes to the groups' heads. The removals apply first. */
 export interface HeadChanges {
   /** The batch's last envelope. */
   readonly envelope: number;
@@ -31,17 +31,17 @@ export interface HeadChanges {
 }
 
 export interface StoredHeads {
-  /** As of the envelope. */
+  /** Each group's head as of `envelope`. */
   readonly heads: ReadonlyMap<number, Head>;
   /** The log was durable up to this envelope. 0 if there is no table. */
   readonly envelope: number;
-  /** The batch after it, which may or may not have been reported durable. */
+  /** The batch after `envelope`, which may or may not have been reported durable. */
   readonly pending: HeadChanges | undefined;
   /** Whether the table has every batch that was reported durable. */
   readonly isComplete: boolean;
 }
 
-/** Changes nothing. `damage` has one sentence for each damaged file. */
+/** Reads the table of heads without changing any file. `damage` has one sentence for each damaged file. */
 export function readHeads(fs: FileSystem, directory: string): StoredHeads & { readonly damage: string[] } {
   const names = [HEADS_NAME, JOURNAL_NAME];
   const files = names.map((name) => readStored(fs, `${directory}/${name}`));
@@ -56,7 +56,7 @@ export function readHeads(fs: FileSystem, directory: string): StoredHeads & { re
   return { ...table, damage };
 }
 
-/** Takes each row from any of its three copies. */
+/** Parses the table of heads. It takes each row from any of its three copies. */
 export function parseHeads(
   plain: Uint8Array = new Uint8Array(0),
   journal: Uint8Array = new Uint8Array(0),
@@ -99,7 +99,7 @@ export function applyChanges(heads: Map<number, Head>, changes: HeadChanges): vo
   for (const head of changes.heads) heads.set(head.group, head);
 }
 
-/** Each page twice, as the journal has them. The last one is filled with zeros. */
+/** Lays out rows as the journal has them: each page twice, and the last one filled with zeros. */
 export function doublePages(rows: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(2 * PAGE_BYTES * Math.ceil(rows.length / PAGE_BYTES));
   for (let at = 0; at < rows.length; at += PAGE_BYTES) {
@@ -110,7 +110,7 @@ export function doublePages(rows: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** A power failure leaves rows missing or zero. Those count only where an earlier write has put them. */
+/** Finds the first damaged row. A power failure leaves rows missing or zero, which counts only in earlier writes. */
 function findBadRow(bytes: Uint8Array, isJournal: boolean): number | undefined {
   const rows = Array.from({ length: Math.floor(bytes.length / ROW_BYTES) }, (_, i) => {
     const at = i * ROW_BYTES;

@@ -11,7 +11,7 @@ import { describeDamage } from "../../storage/wal/errors.js";
 import { EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind, setKind } from "./head.js";
 import { applyChanges, doublePages, HEADS_NAME, type HeadChanges, JOURNAL_NAME, OBSOLETE_NAME } from "./head-files.js";
 
-/** The files are replaced when they exceed this many times the table, plus the slack. */
+/** The files are replaced when they exceed this multiple of the table's size, plus the slack. */
 const GROWTH = 4;
 
 export interface HeadTableOptions {
@@ -19,34 +19,34 @@ export interface HeadTableOptions {
   readonly directory: string;
   readonly lock: DirectoryLock;
   readonly slackBytes: number;
-  /** A file took no write, and was replaced. */
+  /** Called when a file could not be written, and was replaced. */
   readonly onRepaired: (damage: string) => void;
 }
 
-/** Its methods reject with a StorageError if the disk fails. */
+/** The writer of the table of heads. Its methods reject with a StorageError if the disk fails. */
 export class HeadTable {
   readonly #options: HeadTableOptions;
   /** The heads as of the last envelope that is known to be durable. */
   readonly #heads = new Map<number, Head>();
   #envelope = 0;
-  /** The batch after that envelope. */
+  /** The changes of the batch that is not known to be durable yet. */
   #pending: HeadChanges | undefined;
-  /** Undefined if the files must be replaced. */
+  /** The open journal; undefined if the files must be replaced. */
   #journal: WalFile | undefined;
   #generation = 0;
-  /** The contents of the journal, and its room. */
+  /** The contents of the journal, followed by free space. */
   #rows = new Uint8Array(0);
   #end = 0;
   /** Whether the journal ends with a pending row. */
   #endsPending = false;
   /** The bytes of rows that the file `heads` has. */
   #copied = 0;
-  /** A write to `heads`. No batch waits for it. */
+  /** The write to the file `heads` that is in flight. No batch waits for it. */
   #copying: Promise<unknown> | undefined;
-  /** All other operations on the files, which go one after the other. */
+  /** The queue of all operations on the files, other than writes to `heads`. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  /** @param durable all groups of a log that is durable */
+  /** @param durable the heads of all groups in the durable log */
   constructor(options: HeadTableOptions, durable: HeadChanges) {
     this.#options = options;
     this.#pending = durable;
@@ -66,7 +66,7 @@ export class HeadTable {
     });
   }
 
-  /** The last batch is durable in the log. */
+  /** Marks the last batch as durable in the log. */
   markDurable(): void {
     if (this.#pending === undefined) return;
     applyChanges(this.#heads, this.#pending);
@@ -74,7 +74,7 @@ export class HeadTable {
     this.#pending = undefined;
   }
 
-  /** Notes the marked batches on the disk, unless the rows of a later one have. Their loss no longer passes for a torn write then. */
+  /** Records on disk that the marked batches are durable, so that their loss no longer passes for a torn write. */
   confirm(): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#journal === undefined) return this.#replace();
@@ -140,7 +140,7 @@ export class HeadTable {
     return result;
   }
 
-  /** Writes whole pages: to write a part of a bad one, the system would have to read it. */
+  /** Writes the journal from `from` on, in whole pages: to write a part of a bad page, the system must read it. */
   async #writeJournal(journal: WalFile, from: number): Promise<void> {
     const start = from - (from % PAGE_BYTES);
     try {
@@ -167,7 +167,7 @@ export class HeadTable {
     return rows;
   }
 
-  /** New files do not depend on what became of one that has failed or is gone. */
+  /** Recovers from an I/O error, or a missing file, by writing new files. Any other error is rethrown. */
   async #survive(name: string, error: unknown): Promise<void> {
     if (!isIoError(error) && this.#options.fs.list(this.#options.directory).includes(name)) throw error;
     await this.#replace();
@@ -221,7 +221,7 @@ export class HeadTable {
     journal?.close();
   }
 
-  /** @param last the kind of the row that ends them */
+  /** @param last the kind of the row that ends the batch */
   #add({ envelope, heads, removed }: HeadChanges, last: number): void {
     const add = (kind: number, head: Head) => {
       encodeRow(this.#rows.subarray(this.#end), { kind, head, generation: this.#generation });

@@ -12,9 +12,9 @@ import { getInteger, putInteger } from "../../storage/wal/format.js";
 import type { EntryPosition } from "../../traits/machine.js";
 
 export const ROW_BYTES = 64;
-/** The last index of a log whose end is lost. */
+/** The value of `last` for a log whose end is lost. */
 export const UNBOUNDED = Number.MAX_SAFE_INTEGER;
-/** Far above the index of any real envelope, and far enough below 2^53 to count on from there. */
+/** The highest envelope index that is accepted: far above any real one, and far enough below 2^53 to count on. */
 export const MAX_ENVELOPE = 2 ** 52;
 
 export interface Head {
@@ -26,9 +26,9 @@ export interface Head {
   /** False if damage may hide a later term or vote. */
   readonly isVoteKnown: boolean;
   readonly compacted: number;
-  /** An upper bound if the log has entries and `lastTerm` is 0. */
+  /** The index of the last entry. It is only an upper bound if the log has entries and `lastTerm` is 0. */
   readonly last: number;
-  /** 0 if there is no entry, or if the end is lost. */
+  /** The term of the last entry; 0 if there is no entry, or if the end of the log is lost. */
   readonly lastTerm: number;
   /** The index of the envelope with the group's newest checkpoint. */
   readonly origin: number;
@@ -40,7 +40,7 @@ export const ConfigurationTag = { unknown: 0, none: 1 } as const;
 const FLAG_BITS = 8;
 const TAGS = 2 ** (32 - FLAG_BITS) - 2;
 
-/** Entries differ in their tags if their terms are less than 256 apart, and their indexes less than 65,535. */
+/** A 24-bit tag of a configuration entry. Tags differ for terms less than 256 apart and indexes less than 65,535. */
 export function configurationTag({ index, term }: EntryPosition): number {
   return 2 + (((index % TAGS) * 256 + (term % 256)) % TAGS);
 }

@@ -14,7 +14,7 @@ export interface Removal {
   readonly envelope: number;
 }
 
-/** In the order of the log. */
+/** Reads the tombstones of removed groups, in the order of the log. */
 export function readTombstones(fs: FileSystem, directory: string): Removal[] {
   if (!fs.list(directory).some((name) => name.split("/")[0] === DIRECTORY)) return [];
   const found = fs.list(`${directory}/${DIRECTORY}`).flatMap((name) => {
@@ -38,7 +38,7 @@ export class Tombstones {
   }
 
   /**
-   * @param removals durable ones, in the order of the log
+   * @param removals the durable removals, in the order of the log
    * @param compacted the log is durably cut off up to this envelope
    */
   update(removals: readonly Removal[], compacted: number): Promise<void> {

@@ -13,7 +13,7 @@ export interface Chunk extends Span {
 /** Entries of one term in one record of the shared log. */
 export interface Run extends Span {
   readonly envelope: number;
-  /** The size of the envelope in bytes. */
+  /** The size in bytes of the envelope, the underlying log's entry that holds the run. */
   readonly size: number;
 }
 
@@ -25,15 +25,15 @@ export function linkTo(index: number, parent: number): Link {
   return parent > 0 || index === 1 ? { parent } : { followsSnapshot: true };
 }
 
-/** A part of a span. */
+/** The part of a span from `first` to `last`, with its link to the entry before. */
 export function partOf(span: Span, first: number, last: number): Span {
   const { followsSnapshot = false, parent, term } = span;
   return first === span.first ? { first, last, term, parent, followsSnapshot } : { first, last, term, parent: term };
 }
 
 /**
- * A chunk for each entry of a run that begins at index `first`. So each one gets a record of its own, and a bad sector takes only the entries
- * that it touches.
+ * Splits a run that begins at index `first` into one chunk for each entry. So each one gets a record of its own, and a
+ * bad sector takes only the entries that it touches.
  * @returns none unless the run consists of whole entries with terms
  */
 export function splitEntries(first: number, bytes: Uint8Array, link: Link): Chunk[] {

@@ -10,18 +10,21 @@ import type { RecoveredRuns } from "./recovered-runs.js";
 
 const INITIAL_BYTES = 8192;
 
-/** The underlying log has failed, and has reported why. */
+/** A read failed because the underlying log has failed. That log has reported why. */
 export class ReadFailure extends StorageError {}
 
-/** Its results are valid until its next call. Its methods throw a {@link ReadFailure}, or another StorageError while no file descriptor is free. */
+/**
+ * Reads groups' entries from the underlying log. A result is valid until the next call. The methods throw a
+ * {@link ReadFailure}, or another StorageError while no file descriptor is free.
+ */
 export class EnvelopeReader {
-  /** As large as the largest envelope so far. */
+  /** The read buffer, as large as the largest envelope so far. */
   #buffer = new Uint8Array(INITIAL_BYTES);
 
   constructor(
     private readonly storage: Storage,
     private readonly options: { readonly layout?: LogLayout; readonly failure?: () => Error | undefined },
-    /** Undefined once it is no longer needed. */
+    /** The envelopes that were kept in memory when the log was opened; undefined once they are no longer needed. */
     public recovered: RecoveredRuns | undefined,
   ) {}
 
@@ -51,7 +54,7 @@ export class EnvelopeReader {
     return { bytes: envelope.subarray(from, to), count };
   }
 
-  /** The entries of a run. If its record is damaged, only those are lost that the seal does not vouch for. */
+  /** The entries of a run. If its record is damaged, only those without a matching checksum in its seal are lost. */
   chunks(run: Run): Chunk[] {
     const envelope = this.#load(run.envelope, run.size);
     const unverified = () => this.options.layout?.readUnverified(run.envelope, run.size) ?? new Uint8Array(0);

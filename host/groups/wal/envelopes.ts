@@ -7,7 +7,7 @@ import { type Chunk, type Run, selectRun } from "./chunk.js";
 import { foreignLog } from "./errors.js";
 import { decodeRecord, type GroupRecord, rescueRecord } from "./format.js";
 
-/** The scan bounds the entries in damaged bytes by this size. */
+/** The minimum size of an entry, by which the scan bounds the number of entries in damaged bytes. */
 const MIN_ENTRY_BYTES = 16;
 
 export class Envelopes {
@@ -44,7 +44,7 @@ export class Envelopes {
     this.upperBound = term === undefined && index === previous.bound && index > 0 ? previous.next - 1 : index;
   }
 
-  /** In ascending order. */
+  /** All readable records with their envelope indexes, in ascending order. */
   *all(): Generator<[number, GroupRecord]> {
     const rescued = [...this.#rescued.keys()].map((envelope) => ({ first: envelope, last: envelope }));
     for (const { first, last } of [...this.#spans, ...rescued].sort((a, b) => a.first - b.first)) {
@@ -62,7 +62,7 @@ export class Envelopes {
     return selectRun(record !== undefined && "chunks" in record ? record.chunks : [], run);
   }
 
-  /** One or more records. */
+  /** The readable records from this envelope on, as far as they are contiguous: at least one. */
   *#from(envelope: number): Generator<GroupRecord, undefined> {
     const span = this.#spanOf(envelope);
     if (span === undefined) yield this.#rescued.get(envelope) as GroupRecord;

@@ -3,18 +3,18 @@
 import { COPY_HINT, withoutHint } from "../../storage/wal/errors.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 
-/** For damage that no peer has repaired. */
+/** The hint for damage that no peer has repaired. */
 export const GROUP_DAMAGE_HINT =
   "If a group's other members form a majority, replace this one with a host of a new id (replaceMember); otherwise use " +
   "GroupHost.recover. Never start this id with any other directory: it would have forgotten its votes";
 
-/** Gives an error about damage that hint, and returns any other as it is. */
+/** Gives a DamageError the hint for groups, and returns any other error as it is. */
 export function withGroupHint<E>(error: E): E | DamageError {
   if (!(error instanceof DamageError)) return error;
   return new DamageError(`${withGroupCopyHint(withoutHint(error))}. ${GROUP_DAMAGE_HINT}.`, error.file, error.offset);
 }
 
-/** A host of groups has no backups. */
+/** Replaces the hint about copied directories with one that does not mention backups, which groups lack. */
 export function withGroupCopyHint(damage: string): string {
   return damage.replace(COPY_HINT, "a directory that was copied while its host ran looks like this");
 }

@@ -65,7 +65,7 @@ export const RecordKind = {
 export const ENVELOPE_TERM = 1;
 /** The vote of the underlying log if damage may have taken whole groups without a trace. */
 export const LACKS_GROUPS = 1;
-/** Its vote after those groups were named. A scan would not let a vote of 0 replace an earlier one. */
+/** The vote of the underlying log once the missing groups were named. A vote of 0 could not replace an earlier one. */
 export const HAS_ALL_GROUPS = 2;
 const ENVELOPE_KIND = 255;
 const GROUP = EntryFrame.HEADER;
@@ -91,7 +91,7 @@ const INITIAL_BYTES = 4096;
 /** A buffer larger than this is released after use. */
 const RETAINED_BYTES = 1024 * 1024;
 
-/** Everything that is written of a group when its records begin anew. */
+/** Everything that is written of a group when its records start over with a new checkpoint. */
 export interface GroupImage {
   readonly head: Head;
   readonly note: Uint8Array;
@@ -147,7 +147,7 @@ export class RecordEncoder {
     return record;
   }
 
-  /** `kind` is that of a record without a body. */
+  /** Encodes a record of a `kind` that has no body. */
   mark(group: number, kind: number, index: number): Uint8Array {
     return this.#begin(group, kind, index, 0);
   }
@@ -284,7 +284,7 @@ export function entriesOffset(view: DataView): number {
   return isSealedKind(view.getUint32(KIND, true)) ? DIRECTORY + view.getUint32(SEAL_COUNT, true) * SLOT_BYTES : BODY;
 }
 
-/** A note as a checkpoint has it: whole words. */
+/** Encodes a checkpoint's note, padded to whole words. */
 export function encodeNote(text: string): Uint8Array {
   const bytes = new TextEncoder().encode(text);
   const padded = new Uint8Array(Math.ceil(bytes.length / EntryFrame.ALIGNMENT) * EntryFrame.ALIGNMENT).fill(SPACE);
@@ -340,7 +340,7 @@ function isSealedKind(kind: number): boolean {
   return kind === RecordKind.sealed || kind === RecordKind.sealedCopy;
 }
 
-/** Ties an entry to its place, so that the same bytes of another record do not pass. */
+/** An entry's checksum in a seal. It depends on the entry's place, so the same bytes elsewhere do not pass. */
 function checksumOf(entry: Uint8Array, seal: number, nth: number): number {
   return (crc32c(entry) ^ (seal + nth)) >>> 0;
 }

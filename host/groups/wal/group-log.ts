@@ -19,7 +19,7 @@ export class GroupLog {
   readonly locations = new RecordLocations();
   readonly isExact = true;
   readonly #terms = new TermRuns();
-  /** The entries that a record stands in for, because they are lost. */
+  /** The ranges of lost entries, for which the log has only placeholder records. */
   #holes: IndexRange[] = [];
   /** Copies of lost entries from peers, by index, until the group is written again. */
   #patches: Map<number, Uint8Array> | undefined;
@@ -31,7 +31,7 @@ export class GroupLog {
     readonly group: number,
     /** Index of the envelope with the checkpoint at which the group's records begin. */
     readonly origin: number,
-    /** Bytes of log before that envelope. */
+    /** The bytes of shared log before the group's checkpoint. */
     readonly position: number,
     /** The checkpoint's note on the owner of this log. */
     readonly note: Uint8Array,
@@ -62,7 +62,7 @@ export class GroupLog {
     };
   }
 
-  /** The link of the next entry. */
+  /** The link that the next entry will have to the last one. */
   get link(): Link {
     return linkTo(this.state.last + 1, this.#lastTerm);
   }
@@ -79,7 +79,10 @@ export class GroupLog {
     this.#shrink();
   }
 
-  /** Entries were written in an envelope of this size, and each intact one has its own chunk. The caller has checked that they follow the last one. */
+  /**
+   * Records entries that were written in an envelope of `size` bytes, with a chunk for each intact one. The caller has
+   * checked that they follow the last entry.
+   */
   append(chunks: readonly Chunk[], envelope: number, size: number): void {
     this.locations.push(this.state.last + 1, envelope, size - BODY);
     for (const { bytes, first, last, term } of chunks) {

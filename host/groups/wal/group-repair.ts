@@ -27,7 +27,7 @@ export function groupDamage({ directory }: SharedLog, group: number): DamageErro
 export class GroupRepair implements LogRepair {
   /** Verifies the next chunk of the node's snapshots. Set while the node runs. */
   scrubSnapshots: (() => Promise<boolean>) | undefined;
-  /** In memory: a recovery runs in this process, and after a restart the waiting node fetches them again. */
+  /** The entries fetched from peers. They are kept only in memory, and fetched again after a restart. */
   #copies: PeerCopies | undefined;
 
   constructor(
@@ -96,7 +96,7 @@ export class GroupRepair implements LogRepair {
     return this.openLog()?.logOf(this.group)?.spans() ?? [];
   }
 
-  /** The host reads the shared log for all groups. */
+  /** Does nothing: the host scrubs the shared log for all groups. */
   async scrub(): Promise<boolean> {
     return true;
   }
@@ -116,7 +116,7 @@ export class GroupRepair implements LogRepair {
     if (log.isDamaged(this.group)) throw groupDamage(log, this.group);
   }
 
-  /** The table of heads notes every entry, committed or not. */
+  /** Does nothing: the table of heads records every entry, committed or not. */
   committed(): void {}
 
   get #outlierName(): string {
@@ -162,7 +162,7 @@ function collect(chunks: Iterable<Chunk>): PeerCopies {
   return { spans, configurations, read: (span, index) => entriesFrom((span as (typeof spans)[number]).chunks, index) };
 }
 
-/** @param chunks consecutive ones, of which one has this index */
+/** @param chunks consecutive chunks, one of which contains `index` */
 function entriesFrom(chunks: readonly Chunk[], index: number): Uint8Array {
   let low = 0;
   for (let high = chunks.length; high - low > 1; ) {

@@ -18,7 +18,7 @@ const RECORDS_PER_TICK = 1024;
 export interface GroupScanOptions {
   readonly fs: FileSystem;
   readonly directory: string;
-  /** Of the underlying log. */
+  /** The scan of the underlying log. */
   readonly scan: LogScan;
   readonly table: StoredHeads;
   readonly tombstones: readonly Removal[];
@@ -121,14 +121,14 @@ export class GroupScan {
     if (this.#hasPassedTable) this.#ends.set(group, { last: partial.head.last, gaps: this.gaps.length });
   }
 
-  /** Only a node's own writes count: a rebuild writes its copies before the new table. */
+  /** Whether a record proves the table of heads stale. Copies do not: a rebuild writes them before its table. */
   #outdatesTable({ type }: GroupRecord, envelope: number): boolean {
     const { scan, table } = this.#options;
     const isReported = (type === "append" || type === "hardState") && envelope <= (scan.confirmed ?? 0);
     return isReported && envelope > (table.pending ?? table).envelope;
   }
 
-  /** The envelopes from the next one up to this one, exclusive, are lost. */
+  /** Records that all envelopes from the next one up to `envelope`, exclusive, are lost. */
   #skipTo(envelope: number): void {
     const { table } = this.#options;
     if (!this.#hasPassedTable && envelope > table.envelope) {
@@ -147,7 +147,7 @@ export class GroupScan {
     if (this.#hasPassedTable) this.gaps.push({ first, envelopes: envelope - first, owners: [] });
   }
 
-  /** The log's last batch is whole, or its end is damaged. So that batch may have been reported durable. No later one was. */
+  /** Adopts the heads of the log's last batch, which may have been reported durable. No later batch was. */
   #adoptLastBatch(): void {
     const { heads, pending } = this.#options.table;
     const latest = new Map(heads);
@@ -157,7 +157,7 @@ export class GroupScan {
     for (const group of pending?.removed ?? []) this.groups.get(group)?.forgetBefore(latest.get(group)?.origin ?? 0);
   }
 
-  /** See SharedLog.restoreVotes. */
+  /** Takes the terms and votes of a batch that seems torn: see SharedLog.restoreVotes. */
   #restoreVotes(): void {
     for (const later of this.#options.table.pending?.heads ?? []) {
       const { group, term, vote } = later;
@@ -167,7 +167,7 @@ export class GroupScan {
     }
   }
 
-  /** These are all groups. */
+  /** Takes `heads` as the complete list of groups, with their heads. */
   #adopt(heads: ReadonlyMap<number, Head>): void {
     for (const group of this.groups.keys()) if (!heads.has(group)) this.groups.delete(group);
     for (const head of heads.values()) {

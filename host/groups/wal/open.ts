@@ -11,7 +11,7 @@ import { rebuild } from "./rebuild.js";
 import { RecoveredRuns } from "./recovered-runs.js";
 import { Replay } from "./replay.js";
 
-/** Rebuilds in one start. A disk that is damaged again each time is of no use. */
+/** The maximum number of rebuilds in one start. A disk that is damaged again each time is of no use. */
 const MAX_REBUILDS = 8;
 
 export interface OpenOptions {

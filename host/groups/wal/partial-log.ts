@@ -20,7 +20,7 @@ export class PartialLog {
   /** Whether the copies of a checkpoint are being read. The last one has the term of the head. */
   #isCopying = false;
 
-  /** Nothing is known of the group yet. See GroupLog for the parameters. */
+  /** Begins a group of which nothing is known yet. See GroupLog for the parameters. */
   constructor(
     readonly group: number,
     readonly origin = 0,
@@ -34,7 +34,7 @@ export class PartialLog {
     return this.head.isVoteKnown && this.#chain().isWhole;
   }
 
-  /** In the order of terms, and then of indexes. */
+  /** The entries that were found, in the order of terms, and then of indexes. */
   *chunks(read: RunReader): Generator<Chunk> {
     const { isWhole, runs } = this.#chain();
     for (const run of isWhole ? runs : this.#distinctRuns()) yield* read(run);
@@ -63,25 +63,25 @@ export class PartialLog {
     else if (record.type === "compact") this.#compact(record.index);
   }
 
-  /** Records of any group are lost here. */
+  /** Records a gap in the shared log, in which records of any group may be lost. */
   gap({ hidesVotes }: { readonly hidesVotes: boolean }): void {
     this.#forgetConfiguration();
     this.adopt({ ...this.head, isVoteKnown: this.head.isVoteKnown && !hidesVotes, last: UNBOUNDED, lastTerm: 0 });
   }
 
-  /** The table of heads says what the group had at this point. */
+  /** Takes the head that the table of heads has for the group at this point. */
   adopt(head: Head): void {
     this.head = head;
     this.#next = undefined;
     this.#isCopying = false;
   }
 
-  /** Runs before this envelope may be those of a removed group with the same number. */
+  /** Drops the runs before this envelope, which may be those of a removed group with the same number. */
   forgetBefore(origin: number): void {
     this.#runs = this.#runs.filter(({ envelope }) => envelope >= origin);
   }
 
-  /** Only the table of heads knows it. */
+  /** Marks the last configuration entry as unknown. Only the table of heads knows it. */
   #forgetConfiguration(): void {
     this.head = { ...this.head, configuration: ConfigurationTag.unknown };
   }

@@ -5,7 +5,7 @@
  */
 
 const INITIAL_RECORDS = 4;
-/** Entries are multiples of this. */
+/** The unit in which record sizes are stored. The size of every entry is a multiple of it. */
 const UNIT = 8;
 
 export interface Location {
@@ -13,7 +13,7 @@ export interface Location {
   readonly first: number;
   /** Index of its last entry that is still part of the log. */
   readonly last: number;
-  /** Index of the entry that contains the record. */
+  /** The index of the envelope: the underlying log's entry that contains the record. */
   readonly envelope: number;
   /** Bytes of its body. */
   readonly bytes: number;
@@ -27,7 +27,7 @@ export class RecordLocations {
   #origin = 0;
   #firsts = new Uint32Array(INITIAL_RECORDS);
   #envelopes = new Uint32Array(INITIAL_RECORDS);
-  /** Bytes of all records up to this one, in units. */
+  /** For each record, the total size of the records up to it, in units of `UNIT`. */
   #ends = new Uint32Array(INITIAL_RECORDS);
 
   /** Adds a record whose first index and envelope are above those of all others. */

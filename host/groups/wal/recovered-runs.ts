@@ -6,7 +6,7 @@
 import { entriesIn } from "../../core/entry.js";
 import type { EntryRun } from "../../traits/storage.js";
 
-/** Of a longer log, the end is kept, because most of what is still needed is there. */
+/** How many bytes of envelopes are kept. Of a longer log the end is kept, which has most of what is still needed. */
 const MAX_BYTES = 64 * 1024 * 1024;
 const BLOCK_BYTES = 256 * 1024;
 

@@ -25,13 +25,13 @@ const NO_NOTE = new Uint8Array(0);
 export interface SharedLogOptions {
   readonly layout?: LogLayout;
   readonly recovered?: RecoveredRuns;
-  /** See SharedLog.compacted. */
+  /** The index up to which the envelopes are already cut off. */
   readonly compacted?: number;
   /** Why the underlying log has failed. */
   readonly failure?: () => Error | undefined;
   /** Whether damage may have taken whole groups. Then a group without records counts as damaged, not as new. */
   readonly lacksGroups?: boolean;
-  /** A group was written again without some of its entries. */
+  /** Called when a group was written again without some of its entries. */
   readonly onLoss?: (group: number) => void;
 }
 
@@ -59,12 +59,12 @@ export class SharedLog {
   readonly #unread: Set<number>;
   /** The groups whose heads have changed since they were last taken. */
   readonly #changed: Set<number>;
-  /** The groups that were removed since then. */
+  /** The groups that were removed since the changes were last taken. */
   readonly #removed: number[] = [];
-  /** Notes that a group's next checkpoint takes up. */
+  /** The notes on their owners that groups write with their next checkpoint. */
   readonly #notes = new Map<number, Uint8Array>();
 
-  /** `storage` is open, its entries have been replayed, and the next one gets index `next`. */
+  /** Continues an open `storage` whose entries have been replayed. The next envelope gets index `next`. */
   constructor(storage: Storage, replay: Replay, next: number, { recovered, ...options }: SharedLogOptions = {}) {
     this.directory = replay.directory;
     this.removals = replay.removals;
@@ -101,7 +101,7 @@ export class SharedLog {
     return this.#compacted;
   }
 
-  /** See SharedLogOptions. */
+  /** Whether damage may have taken whole groups, so that a group without records counts as damaged. */
   get lacksGroups(): boolean {
     return this.#lacksGroups;
   }
@@ -115,13 +115,13 @@ export class SharedLog {
     return this.logOf(group)?.state ?? new LogState();
   }
 
-  /** Undefined if the group has no records, or only a partial log. */
+  /** A group's whole log; undefined if the group has no records, or only a partial log. */
   logOf(group: number): GroupLog | undefined {
     const log = this.#groups.get(group);
     return log instanceof GroupLog ? log : undefined;
   }
 
-  /** Undefined unless the group waits for a repair before it can be opened. */
+  /** A group's partial log; undefined unless the group waits for a repair before it can be opened. */
   partialLogOf(group: number): PartialLog | undefined {
     const log = this.#groups.get(group) ?? (this.#lacksGroups ? new PartialLog(group) : undefined);
     return log instanceof PartialLog ? log : undefined;
@@ -142,7 +142,7 @@ export class SharedLog {
     return this.#notes.get(group) ?? this.#groups.get(group)?.note ?? NO_NOTE;
   }
 
-  /** Durable with the first write of a new group. A group that has a log already gets it when that is written again. */
+  /** Sets the note on a group's owner. It is durable with a new group's first write, or else its next checkpoint. */
   setNote(group: number, note: Uint8Array): void {
     this.#notes.set(group, note);
   }
@@ -188,7 +188,7 @@ export class SharedLog {
     }
   }
 
-  /** `index` is above the compaction point. */
+  /** Compacts a group's log up to `index`, which must be above its compaction point. */
   compact(group: number, index: number): void {
     const log = this.#log(group);
     this.#write(this.#encoder.mark(group, RecordKind.compact, index));
@@ -207,14 +207,17 @@ export class SharedLog {
     this.#liveBytes -= log.liveBytes;
   }
 
-  /** Only these groups may be missing. Those without records get an empty partial log first, so they stay damaged after any crash. */
+  /**
+   * Declares that only these groups may be missing. Those without records get an empty partial log first, so they stay
+   * damaged after any crash.
+   */
   confirmGroups(groups: readonly number[]): void {
     for (const group of groups) if (!this.has(group)) this.rewrite(group);
     this.#lacksGroups = false;
     this.#storage.writeHardState({ term: ENVELOPE_TERM, vote: HAS_ALL_GROUPS });
   }
 
-  /** See Storage.read; `index` is in the log. */
+  /** Reads a group's entries from `index` on, which must be in its log: see Storage.read. */
   read(group: number, index: number, count: number, into: Uint8Array): number {
     try {
       return this.#read(group, index, count, into);
@@ -277,7 +280,7 @@ export class SharedLog {
     this.restore({ head, note: this.note(base.group), isExact: true, chunks });
   }
 
-  /** Begins a group's records anew. */
+  /** Writes a group's image at the end of the log, where its records start over. */
   restore(image: GroupImage): void {
     const { group } = image.head;
     const replay = new Replay(this.directory, this.#position);
@@ -344,7 +347,7 @@ export class SharedLog {
     return copied;
   }
 
-  /** See EnvelopeReader.entries. Undefined if the entry at `index` is lost. */
+  /** Reads a group's entries like EnvelopeReader.entries. Undefined if the entry at `index` is lost. */
   #entriesAt(group: number, index: number, end?: number, limit = Number.POSITIVE_INFINITY) {
     for (let log = this.logOf(group); log !== undefined; log = this.logOf(group)) {
       if (log.isHole(index)) {

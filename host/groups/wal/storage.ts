@@ -15,7 +15,7 @@ export interface GroupOwner extends RepairOwner {
   readonly failure: Error | undefined;
   /** Sequence number of the newest write to the log. */
   readonly sequence: number;
-  /** The storage has written something that is not durable yet. */
+  /** Called by a group's storage when it has written something that is not durable yet. */
   wrote(storage: GroupStorage): void;
   /** Asks for everything written to become durable. */
   sync(): void;
@@ -34,7 +34,7 @@ export class GroupStorage implements Storage {
   #durable = 0;
   /** For each write that is not durable yet, its sequence number in the shared log. */
   #waiting: number[] = [];
-  /** Set while the storage closes. */
+  /** Ends the wait of `close`. It is set only while the storage closes. */
   #closed: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
@@ -120,8 +120,8 @@ export class GroupStorage implements Storage {
   }
 
   /**
-   * All writes to the shared log up to `sequence` are durable.
-   * @returns whether all writes of this storage are
+   * Acknowledges the writes to the shared log up to `sequence` as durable.
+   * @returns whether all writes of this storage are durable now
    */
   acknowledge(sequence: number): boolean {
     const reached = this.#waiting.findIndex((each) => each > sequence);
@@ -136,7 +136,7 @@ export class GroupStorage implements Storage {
     return true;
   }
 
-  /** Damage has taken some of the group's entries. */
+  /** Tells the group's node that damage has taken some of its entries. */
   lose(log: SharedLog): void {
     const events = this.#closing === undefined ? this.#events : undefined;
     const error = groupDamage(log, this.#group);
@@ -144,7 +144,7 @@ export class GroupStorage implements Storage {
     else events.damaged(error);
   }
 
-  /** A write or sync failed. */
+  /** Tells the group's node that a write or sync has failed. */
   fail(error: Error): void {
     this.#events?.failed(error);
     this.#closed?.();

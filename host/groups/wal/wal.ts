@@ -32,13 +32,13 @@ import { openLog } from "./open.js";
 import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
 
-/** Smaller than a single node's segments, because a log of many small groups is removed in units of this. */
+/** The default segment size. It is smaller than a single node's, because space is freed a segment at a time. */
 const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;
 /** Bytes of groups that are written again before the next sync, so that cleaning does not delay the groups for long. */
 const CLEANING_STEP_BYTES = 1024 * 1024;
 /** Bytes that are verified at a time. */
 const SCRUB_BYTES = 256 * 1024;
-/** The files of the heads may grow by this part of a segment before they are replaced. */
+/** The files of the heads may grow by a segment's size divided by this before they are replaced. */
 const SLACK_PER_SEGMENT = 16;
 /** A notice names at most so many damaged regions or groups. */
 const MAX_NAMED = 10;
@@ -362,7 +362,7 @@ export class GroupWal implements GroupOwner {
     return true;
   }
 
-  /** One repair runs at a time. Damage that it does not remove is found again by the next pass. */
+  /** Starts a repair, unless one is running. Damage that it does not remove is found again by the next pass. */
   #repair(damage: string, repair: () => Promise<void>): void {
     if (!this.#isUsable || this.isDamaged) return;
     this.#repairing = Promise.resolve()
@@ -391,7 +391,7 @@ export class GroupWal implements GroupOwner {
     await this.flush();
   }
 
-  /** @param damage unless that has been reported */
+  /** @param damage the damage to report first; omit it if it has been reported */
   #reportRepair(damage?: string): void {
     if (this.#parts === undefined) return;
     const { log, onNotice } = this.#parts;
@@ -439,7 +439,7 @@ export class GroupWal implements GroupOwner {
     if (this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
   }
 
-  /** While batches follow each other closely, the rows of each one confirm the one before it. */
+  /** Confirms the last batch in the table of heads once the log is idle. Under load, the next batch does that. */
   async #confirmWhenIdle(): Promise<void> {
     this.#isConfirmationDue = true;
     for (let seen: number | undefined; seen !== this.#wal.durable; await this.fileSystem.lull?.()) {
