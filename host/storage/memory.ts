@@ -53,7 +53,7 @@ export class MemoryStorage implements Storage {
     return this.bytes.byteLength + this.offsets.byteLength;
   }
 
-  /** Nothing is ever reported through `events`, because writes are durable when they return. */
+  /** Opens the storage. It never reports `events`, because writes are durable when they return. */
   open(_events: StorageEvents): Promise<Recovered> {
     this.opened = true;
     this.sequence = 0;

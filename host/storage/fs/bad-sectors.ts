@@ -9,7 +9,7 @@ import type { FileSystem, WalFile } from "./file-system.js";
 
 /** The system's cache reads and writes whole pages, so a bad sector takes its page with it. */
 export const PAGE_BYTES = 4096;
-/** Stands in for unreadable bytes. Zeros would look like a torn write. */
+/** The byte that stands in for unreadable ones. Zeros would look like a torn write. */
 const FILLER = 0xff;
 
 export interface SectorRead {

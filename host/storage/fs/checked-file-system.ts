@@ -24,8 +24,8 @@ export class CheckedFileSystem implements FileSystem {
   private readonly counters: Counters = { syncs: 0, bytes: 0 };
 
   /**
-   * @param onSync is told how long it took to write and sync, in ms.
-   * @param next what to do once the cause of an error is removed
+   * @param onSync is called with how long it took to write and sync, in ms.
+   * @param next the hint on what to do once the cause of an error is removed
    */
   constructor(
     private readonly inner: FileSystem,
@@ -167,8 +167,8 @@ async function attemptLater<T>(action: string, file: string, call: () => Promise
 }
 
 /**
- * A call of the file system failed.
- * @param next what to do once the cause is removed
+ * The StorageError for a failed call of the file system.
+ * @param next the hint on what to do once the cause is removed
  */
 function ioFailure(action: string, file: string, cause: unknown, next?: string): StorageError {
   if (cause instanceof StorageError) return cause;

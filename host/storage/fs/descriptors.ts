@@ -8,7 +8,7 @@ import { runAfter } from "../../base/next-tick.js";
 import type { FileSystem } from "./file-system.js";
 
 const RETRY_MS = 50;
-/** A longer shortage is a leak, which only a restart ends. */
+/** How long to wait for a free file descriptor, in ms. A longer shortage is a leak, which only a restart ends. */
 const MAX_WAIT_MS = 60_000;
 
 /** Repeats a call that opens a file or a directory until a descriptor is free. */

@@ -4,7 +4,7 @@ import { codeOf } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
 import type { FileSystem } from "./file-system.js";
 
-/** In the order of precedence: replicas and board members have an owner.json too. */
+/** The files that identify each kind of member, by precedence: replicas and board members have an owner.json too. */
 const KINDS = {
   replica: { files: /^replica\.json$/, name: "a replica", start: "startReplica" },
   server: { files: /^node\.json(\.copy)?$/, name: "a server", start: "metalraft serve or startServer" },

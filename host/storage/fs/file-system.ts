@@ -16,7 +16,7 @@ export interface WalFile {
    * @returns the bytes read.
    */
   read(into: Uint8Array, at: number): number;
-  /** Writes all of `bytes` at byte `at`. They must not change until the promise settles. */
+  /** Writes all of `bytes` at byte `at`. The bytes must not change until the promise settles. */
   write(bytes: Uint8Array, at: number): Promise<void>;
   /** Like `write`, but complete when it returns. For a few bytes that must precede a synchronous step. */
   writeNow?(bytes: Uint8Array, at: number): void;
@@ -55,13 +55,13 @@ export interface FileSystem {
   makeFolder(directory: string): Promise<void>;
   /** Locks the directory for this instance. Throws a StorageError that names the owner if there is one. */
   lock(directory: string): DirectoryLock;
-  /** The same, but waits for an owner in another container or on another host to end. */
+  /** Locks the directory like {@link lock}, but waits for an owner in another container or on another host to end. */
   lockWhenFree?(directory: string): Promise<DirectoryLock>;
   /** Lets other work run before a long read continues. If this method is missing, it continues at once. */
   pause?(): Promise<void>;
   /** Resolves when these bytes of a file can be read without waiting for the disk. Never rejects. */
   prefetch?(file: string, at: number, length: number): Promise<void>;
-  /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
+  /** Resolves after a short delay, before writes that are not urgent. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
   /** Runs a task after `ms` ms. If this method is missing, the timers of the process do. */
   after?(ms: number, task: () => void): void;

@@ -12,7 +12,7 @@ const COPY = ".copy";
 const SEALED = /^(\{\s*)"crc32c": ?"([0-9a-f]{8})",\s*/;
 
 export interface MirroredText {
-  /** Without the checksum. Undefined if there is no such file. */
+  /** The file's text without the checksum; undefined if there is no such file. */
   readonly text: string | undefined;
   /** Whether the file is damaged, and the text is that of the copy. */
   readonly isFromCopy: boolean;
@@ -62,7 +62,7 @@ export async function writeMirrored(file: string, text: string, fileSystem?: Fil
   await replaceFile(file, sealed, fileSystem);
 }
 
-/** Empty if the copy is missing or unreadable. */
+/** The text of a file's copy; empty if the copy is missing or unreadable. */
 function readCopy(file: string, read: (file: string) => string | undefined): string {
   try {
     return read(file + COPY) ?? "";

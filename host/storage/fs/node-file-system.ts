@@ -17,16 +17,14 @@ import { readWhole, writeWhole } from "./whole.js";
 import { isRefusedFlush, isWindows, renameOnWindows, WindowsDirectorySync } from "./windows.js";
 
 const FLAGS: Readonly<Record<OpenMode, string>> = { read: "r", update: "r+", create: "w+" };
-/**
- * Writes and syncs in one call. With two, a busy event loop would hear late that the first is done, and begin the second only then.
- */
+/** The open flags that make each write sync too. A busy event loop would begin a separate sync late. */
 const WRITE_THROUGH = fs.constants.O_RDWR | fs.constants.O_DSYNC;
-/** Data, hashes of passwords and the key that signs tokens are for the user alone who runs the node. */
+/** The mode of new files. Data, password hashes and the token key are only for the user who runs the node. */
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
-/** The mode before the process's umask. */
+/** The mode of parent directories, before the process's umask. */
 export const SHARED_DIRECTORY = 0o777;
-/** The moment for which what is not urgent waits, in ms. */
+/** How long writes that are not urgent are delayed, in ms. */
 const LULL_MS = 50;
 const SYNCED = Promise.resolve();
 
@@ -111,10 +109,12 @@ export function syncPath(name: string): void {
   }
 }
 
-/** Makes a directory where it is missing, its parents too. Node's own way of doing that never ends where the system makes no
- * directory in one that is there, as in /proc.
+/**
+ * Creates a directory and its parents if they are missing. Node's recursive `mkdir` never ends where the system refuses
+ * a directory inside an existing one, as in /proc.
  * @param mode of the directory if it is new. Its parents hold nothing but directories, and are shared
- * @returns the first one that was made */
+ * @returns the first one that was made
+ */
 export function makeDirectories(directory: string, mode = PRIVATE_DIRECTORY): string | undefined {
   const parent = path.dirname(directory);
   try {
@@ -138,7 +138,7 @@ function makeDirectoryIn(directory: string, mode: number): string | undefined {
 }
 
 class NodeFile implements WalFile {
-  /** Whether something may not be durable yet, by this process or by one before it. */
+  /** Whether the file may have writes that are not durable yet, by this process or by an earlier one. */
   private isUnsynced = true;
 
   /** @param writesThrough whether what is written is durable at once */

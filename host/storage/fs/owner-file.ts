@@ -35,7 +35,7 @@ export class OwnerFile implements OwnerNote {
     return undefined;
   }
 
-  /** Other notes have a checksum of their own. */
+  /** Replaces the file durably. Only `owner.json` is mirrored: other notes have a checksum of their own. */
   write(text: string): Promise<void> {
     return (this.name === OWNER_NAME ? writeMirrored : replaceFile)(this.#file, text, this.fileSystem);
   }
@@ -49,7 +49,7 @@ export class OwnerFile implements OwnerNote {
     return isFromCopy;
   }
 
-  /** A program may run a server's log with `KvMachine`. It shows that intent by giving the server's cluster. */
+  /** Whether the directory is a server's in this cluster. A program that names that cluster may run its log. */
   #isOfServerIn(cluster: bigint): boolean {
     const named = SERVER_CLUSTER.exec(this.#readFile(`${this.directory}/node.json`) ?? "")?.[1];
     return named !== undefined && BigInt(named) === cluster;

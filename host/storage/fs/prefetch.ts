@@ -4,10 +4,10 @@ import { open } from "node:fs/promises";
 
 const STEP_BYTES = 1 << 20;
 
-/** Nobody looks at what is read, so all share this. */
+/** The buffer that all prefetches share, because the bytes that they read are discarded. */
 let sink: Uint8Array | undefined;
 
-/** Never rejects: the read that follows reports what is wrong. */
+/** Reads a part of a file into the page cache. Never rejects: the read that follows reports any error. */
 export async function prefetch(file: string, from: number, length: number): Promise<void> {
   sink ??= new Uint8Array(STEP_BYTES);
   try {

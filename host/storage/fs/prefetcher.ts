@@ -1,6 +1,6 @@
 /**
- * Stays ahead of those who read long files with synchronous calls. It brings the files into the page cache block by block, on other
- * threads, and tells readers whether they have to wait for that.
+ * Read-ahead for long files that are read with synchronous calls. It brings them into the page cache block by block, on
+ * other threads, and tells readers whether they have to wait for that.
  */
 
 import type { FileSystem } from "./file-system.js";
@@ -58,7 +58,7 @@ export class Prefetcher {
   }
 }
 
-/** Waits for two things, each of which may be there already. */
+/** Waits for two promises, either of which may be undefined because there is nothing to wait for. */
 export function both(one: Promise<void> | undefined, other: Promise<void> | undefined): Promise<void> | undefined {
   return one === undefined || other === undefined ? (one ?? other) : one.then(() => other);
 }

@@ -20,7 +20,7 @@ export async function removeFile(file: string): Promise<void> {
   }
 }
 
-/** A file that may be removed need not be writable. */
+/** Opens a file for writing; undefined if that fails, because a removable file need not be writable. */
 function openIfPossible(file: string): Promise<FileHandle | undefined> {
   return open(file, "r+").catch(() => undefined);
 }

@@ -3,7 +3,7 @@
 import { fsync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 
-/** The handle must stay open until the promise has settled. */
+/** Makes a file durable. The handle must stay open until the promise has settled. */
 export function syncHandle({ fd }: FileHandle): Promise<void> {
   return new Promise((resolve, reject) => fsync(fd, (error) => (error ? reject(error) : resolve())));
 }

@@ -17,7 +17,7 @@ export function isWindows(): boolean {
   return process.platform === "win32";
 }
 
-/** Windows flushes only handles with write access. */
+/** Makes a file durable. It is opened for writing, because Windows flushes no other handles. */
 async function flush(path: string): Promise<void> {
   const handle = await fs.promises.open(path, "r+");
   await syncHandle(handle).finally(() => handle.close());
@@ -57,7 +57,7 @@ export function isRefusedFlush(error: unknown): boolean {
   return NO_FLUSH.includes(codeOf(error) ?? "");
 }
 
-/** Windows replaces no open file, and virus scanners open new files for a moment. This blocks the thread while it waits for them. */
+/** Renames a file, and blocks to retry while it is in use: virus scanners open new files for a moment. */
 export function renameOnWindows(from: string, to: string): void {
   for (const pause of RENAME_PAUSES) {
     try {

@@ -42,7 +42,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   private readonly path: string | undefined;
   private readonly fs: FileSystem;
   private readonly prefetcher: Prefetcher;
-  /** The one that was read last, because most reads are of one snapshot, piece by piece. */
+  /** The snapshot file that was read last. It stays open, because most reads are of one snapshot, piece by piece. */
   private reading: SnapshotFile | undefined;
   private readonly writers = new Set<FileWriter>();
   private attempts = 0;

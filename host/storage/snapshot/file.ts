@@ -1,4 +1,4 @@
-/** One snapshot's file, open for reading. Whatever is read was checked. */
+/** One snapshot's file, open for reading. Every read verifies the checksums. */
 
 import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
@@ -27,7 +27,7 @@ export class SnapshotFile {
   ) {}
 
   /**
-   * @param index that of its name, in a store. Without it, the file is a backup of any index
+   * @param index the index in the file's name, if it is in a store. Without it, the file is a backup of any index
    * @throws {StorageError} if it cannot be opened, or its header is damaged
    */
   static open(fs: FileSystem, name: string, index?: number): SnapshotFile {
@@ -59,15 +59,15 @@ export class SnapshotFile {
   }
 
   /**
-   * Reads all of it.
-   * @throws {StorageError} if any of it is damaged
+   * Reads the whole image, to verify its checksums.
+   * @throws {StorageError} if any part is damaged
    */
   check(): void {
     const pieces = this.pieces();
     while (pieces.next().done !== true);
   }
 
-  /** All of the image, in pieces that are good until the next one. */
+  /** The whole image, in pieces that are each valid until the next one. */
   *pieces(): Generator<Uint8Array> {
     const piece = new Uint8Array(Math.min(BLOCKS_PER_READ * BLOCK_BYTES, this.info.bytes));
     for (let at = 0; at < this.info.bytes; at += piece.length) yield piece.subarray(0, this.read(at, piece));

@@ -67,7 +67,7 @@ export function encodeHeader({ index, term, bytes }: SnapshotInfo): Uint8Array {
   return header;
 }
 
-/** A snapshot that cannot be trusted. The remedy depends on the other files, so the caller adds the hint. */
+/** The error for a damaged snapshot. The remedy depends on the other files, so the caller adds the hint. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${file} is damaged at byte ${offset}: ${what}`, file, offset);
 }
@@ -93,7 +93,6 @@ export function decodeHeader(header: Uint8Array, size: number, index: number | u
   return info;
 }
 
-/** The checksum of a block. */
 export function blockChecksum(position: EntryPosition, block: number, bytes: Uint8Array): number {
   const seed = new Uint8Array(24);
   const view = new DataView(seed.buffer);

@@ -5,7 +5,7 @@ import { type ConfigurationInfo, configurationLength, decodeConfiguration } from
 import type { SnapshotInfo } from "./store.js";
 
 export interface SnapshotImage {
-  /** In wire form. */
+  /** The configuration as of the snapshot's index, in wire form. */
   readonly configuration: Uint8Array;
   readonly members: ConfigurationInfo;
   /** The state machine's bytes. */

@@ -1,14 +1,14 @@
-/** The trait of snapshot stores. */
+/** The interface of snapshot stores. */
 
 import type { EntryPosition } from "../../traits/machine.js";
 
 /** A stored snapshot. */
 export interface SnapshotInfo {
-  /** Last index that it covers. */
+  /** The last log index that the snapshot covers. */
   readonly index: number;
-  /** Term of the entry there. */
+  /** The term of the entry at `index`. */
   readonly term: number;
-  /** Length of its image. */
+  /** The length of the snapshot's image. */
   readonly bytes: number;
 }
 

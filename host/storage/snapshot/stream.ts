@@ -31,7 +31,7 @@ function* filled(info: SnapshotInfo, image: Iterable<Uint8Array>): Generator<Uin
   yield new Uint8Array(sealedBytes(info.bytes) - DIGEST_BYTES - fileBytes(info.bytes));
 }
 
-/** Each block with its checksum before it. */
+/** The blocks of a snapshot's image, each with its checksum before it. */
 function* blocks(info: SnapshotInfo, image: Iterable<Uint8Array>): Generator<Uint8Array> {
   let block = new Uint8Array(CHECKSUM_BYTES + BLOCK_BYTES);
   let length = CHECKSUM_BYTES;

@@ -20,7 +20,7 @@ const BLOCKS_PER_WRITE = 16;
 
 export interface FileNames {
   readonly directory: string;
-  /** Its name until it is committed. */
+  /** The file's name until the snapshot is committed. */
   readonly partial: string;
   readonly final: string;
 }
@@ -28,15 +28,15 @@ export interface FileNames {
 export class FileWriter implements SnapshotWriter {
   waiting = 0;
   private file: WalFile | undefined;
-  /** The calls so far, one after the other. */
+  /** The promise of the last queued operation. Operations run one after the other. */
   private tail: Promise<void> = Promise.resolve();
-  /** It grows when the first block is full. */
+  /** The blocks that wait to be written. The buffer grows when the first block is full. */
   private buffer = new Uint8Array(BLOCK_STRIDE);
   /** Where the block that is being filled begins in `buffer`. */
   private blockStart = 0;
-  /** Bytes of the image in that block. */
+  /** The number of image bytes in the block that is being filled. */
   private filled = 0;
-  /** Number of that block. */
+  /** The number of the block that is being filled. */
   private block = 0;
   /** Where `buffer` goes in the file. */
   private offset = SNAPSHOT_HEADER_BYTES;

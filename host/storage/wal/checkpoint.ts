@@ -29,26 +29,26 @@ import { decodeSegmentHeader, getInteger, putInteger, putSegmentHeader, SEGMENT_
 import type { LogState } from "./log-state.js";
 
 export const CHECKPOINT_NAME = "checkpoint";
-/** In different pages. */
+/** The offsets of the checkpoint's two copies, which are in different pages. */
 const SLOTS = [0, PAGE_BYTES] as const;
 const LAST_TERM = SEGMENT_HEADER_BYTES;
 const CRC = LAST_TERM + 8;
-/** With padding. */
+/** The size of a slot, with its padding. */
 export const SLOT_BYTES = CRC + 8;
 const PAIR_BYTES = SLOTS.length * PAGE_BYTES;
-/** No row crosses a sector. */
+/** The size of a row, chosen so that no row crosses a sector. */
 const ROW_BYTES = 32;
 const ROW_CRC = ROW_BYTES - 4;
 const FIRST_ROW = 3 * ROW_BYTES;
 const ROWS_PER_PAGE = (PAGE_BYTES - FIRST_ROW) / ROW_BYTES;
 
 export interface Checkpoint {
-  /** The segment. */
+  /** The number of the segment that the checkpoint is in. */
   readonly number: number;
   readonly salt: number;
   /** The segment is durable below this offset. */
   readonly offset: number;
-  /** The log at that offset. */
+  /** The state of the log at `offset`. */
   readonly state: LogState;
   readonly lastTerm: number;
 }
@@ -85,7 +85,7 @@ export function isSound(bytes: Uint8Array, crc: number): boolean {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(crc, true) === crc32c(bytes.subarray(0, crc));
 }
 
-/** The contents of the file. Whole pages: to write a part of a bad one, the system would have to read it. */
+/** Encodes the checkpoint file, in whole pages: to write a part of a bad page, the system would have to read it. */
 export function encodeCheckpoint(checkpoint: Checkpoint, termStarts: readonly TermStart[]): Uint8Array {
   const bytes = new Uint8Array(Math.max(1, Math.ceil(termStarts.length / ROWS_PER_PAGE)) * PAIR_BYTES);
   const view = new DataView(bytes.buffer);

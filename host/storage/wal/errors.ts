@@ -8,7 +8,7 @@ export const DAMAGE_HINT =
   "id; otherwise use metalraft recover. Never start it under its old id with any other directory: it would have " +
   "forgotten its vote";
 
-/** For intact files that do not fit together. */
+/** The hint for intact files that do not fit together. */
 export const COPY_HINT =
   "a directory that was copied while its node ran looks like this: make copies with replica.backup() or metalraft backup";
 
@@ -25,12 +25,12 @@ export function describeMissingLog(directory: string): string {
   return `${directory} has had a log, but all its segments (wal-*.log) are missing`;
 }
 
-/** A directory that has had a log has no segment. */
+/** The error for a directory that once had a log, and now has no segment. */
 export function missingLog(directory: string, description = describeMissingLog(directory)): DamageError {
   return new DamageError(`${description}. ${DAMAGE_HINT}.`, directory);
 }
 
-/** The data on disk cannot be trusted. */
+/** The error for damaged data at an offset of a file. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${describeDamage(file, offset, what)}. ${DAMAGE_HINT}.`, file, offset);
 }

@@ -38,10 +38,7 @@ export const RECORD_ALIGNMENT = 8;
 export const HARD_STATE_BYTES = 16;
 
 const FORMAT_VERSION = 1;
-/**
- * The same layout, with the records of groups in their version 2 as its entries. Releases that cannot read those refuse this number
- * before they change a file.
- */
+/** The format version of a log of groups. Releases that cannot read its records refuse it before changing a file. */
 export const GROUPS_FORMAT_VERSION = 102;
 const MAGIC = new TextEncoder().encode("METALWAL");
 

@@ -31,7 +31,7 @@ import {
 import { getInteger, putInteger } from "./format.js";
 
 export const LAST_BATCH_NAME = "last-batch";
-/** In different pages. */
+/** The offsets of the file's two copies, which are in different pages. */
 const COPIES = [0, PAGE_BYTES] as const;
 const CONFIGURATION = 2 * SLOT_BYTES;
 const CRC = CONFIGURATION + 16;
@@ -40,7 +40,7 @@ const COPY_BYTES = CRC + 4;
 export interface LastBatch {
   readonly before: Checkpoint;
   readonly after: Checkpoint;
-  /** See `LogIndex`. */
+  /** The last configuration entry up to this batch: see `LogIndex.configuration`. */
   readonly configuration: EntryPosition;
 }
 
@@ -55,20 +55,20 @@ export interface BatchBound {
   write(batch: LastBatch): Promise<void>;
   /** Gives up an open file. The next write makes a new one. */
   close?(): void;
-  /** False if the log is to write it again. */
+  /** False if the bound on disk is damaged, and the log has to write it again. */
   readonly isIntact?: boolean;
 }
 
-/** What the files beside the segments say about the end of the log. */
+/** The facts about the end of the log that the files beside the segments record. */
 export interface LogEnd {
   /** The latest point that is known to have been durable. */
   readonly checkpoint: Checkpoint | undefined;
-  /** Nothing after it was reported durable. Undefined if the checkpoint shows that it is stale; records may show that too. */
+  /** The last batch: nothing after it was reported durable. Undefined if the checkpoint shows that it is stale. */
   readonly lastBatch: LastBatch | undefined;
   readonly termStarts: readonly TermStart[];
-  /** Whether that file exists, and is not intact. Earlier releases wrote none. */
+  /** Whether the checkpoint file exists, and is not intact. Earlier releases wrote none. */
   readonly isCheckpointBad: boolean;
-  /** Whether a copy in that file is worse than a crash or an earlier release leaves it. */
+  /** Whether a copy in the file `last-batch` has damage that neither a crash nor an earlier release explains. */
   readonly isLastBatchBad: boolean;
 }
 
@@ -107,10 +107,10 @@ function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" |
   });
 }
 
-/** Takes one write at a time. */
+/** The writer of the file `last-batch`. It takes one write at a time. */
 export class LastBatchFile implements BatchBound {
   readonly #name: string;
-  /** Whole pages: to write a part of a bad one, the system would have to read it. */
+  /** The file's contents, in whole pages: to write a part of a bad page, the system would have to read it. */
   readonly #bytes = new Uint8Array(COPIES.length * PAGE_BYTES);
   readonly #view = new DataView(this.#bytes.buffer);
   #file: WalFile | undefined;

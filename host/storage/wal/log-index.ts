@@ -42,7 +42,7 @@ export class TermRuns {
     this.runs.splice(0, Math.max(0, kept));
   }
 
-  /** The entries after `compacted` up to `last`. */
+  /** The entries after `compacted` up to `last`, as one span for each term. */
   spans(compacted: number, last: number): Span[] {
     const spans = this.runs.map(({ first, term }, i) => ({
       first: Math.max(first, compacted + 1),

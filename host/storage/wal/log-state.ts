@@ -63,7 +63,7 @@ export class LogState {
     this.last = Math.max(this.compacted, Math.min(this.last, from - 1));
   }
 
-  /** `index` is above the compaction point. If it is above the last index, it becomes the last index. */
+  /** Compacts up to `index`, which must be above the compaction point. It becomes the last index if it is higher. */
   compact(index: number): void {
     this.compacted = index;
     this.last = Math.max(this.last, index);

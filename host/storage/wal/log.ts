@@ -62,7 +62,7 @@ export class Log {
     return this.patches.has(index) && this.patches.get(index) === undefined;
   }
 
-  /** The record with this entry is damaged. */
+  /** Marks all entries of the damaged record that holds `index` as lost. */
   lose(index: number): void {
     const { first, last } = this.index.find(index, this.state.last);
     for (let lost = Math.max(first, this.state.compacted + 1); lost <= last; lost++) {

@@ -33,7 +33,7 @@ export function writePeerCopies(
   });
 }
 
-/** Also removes an unfinished one. */
+/** Removes the file of entries copied from peers, and an unfinished one too. */
 export async function removePeerCopies(fs: FileSystem, directory: string): Promise<void> {
   const names = fs.list(directory).filter((name) => name === PEER_COPIES_NAME || name === `${PEER_COPIES_NAME}.new`);
   for (const name of names) await fs.remove(`${directory}/${name}`);

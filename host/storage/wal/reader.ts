@@ -106,7 +106,7 @@ export class LogReader {
     }
   }
 
-  /** The same as bytes alone. */
+  /** The encoded entries of the whole log, a record at a time. */
   *entries(): Generator<Uint8Array> {
     for (const { bytes } of this.runs()) yield bytes;
   }

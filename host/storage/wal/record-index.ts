@@ -14,7 +14,6 @@ export class RecordIndex {
   private starts = new Uint32Array(INITIAL_RECORDS);
   private offsets = new Uint32Array(INITIAL_RECORDS);
 
-  /** Number of records. */
   get count(): number {
     return this.size;
   }

@@ -31,7 +31,7 @@ import { listSegments, Segment, segmentFile } from "./segment.js";
 export const BYTES_PER_TICK = 256 * 1024;
 /** Bytes of the last batch that are written again at a time. */
 const COPY_BYTES = 256 * 1024;
-/** An empty file that exists while the node is an outlier. */
+/** The name of an empty file that exists while the node's state differs from a majority's. */
 export const OUTLIER_NAME = "corrupt";
 /** The files that are created only after the first segment. Each shows that there was a log, whatever it contains. */
 export const LOG_TRACES = [
@@ -104,8 +104,8 @@ export async function recover(
 }
 
 /**
- * For a node's directory without segments. A node takes or receives a snapshot only when it has a log.
- * @throws {DamageError} if there is one
+ * Checks that a directory without segments has no snapshot: a node only gets one when it has a log.
+ * @throws {DamageError} if there is a snapshot
  */
 export function expectNoSnapshot(fs: FileSystem, directory: string): void {
   if (fs.list(directory).some((name) => snapshotIndex(name) !== undefined)) throw missingLog(directory);

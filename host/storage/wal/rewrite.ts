@@ -21,7 +21,7 @@ export interface RewriteOptions {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly random: () => number;
-  /** See SegmentHeader. */
+  /** The format version to write, if it is not that of a single node. */
   readonly version?: number | undefined;
 }
 

@@ -91,7 +91,7 @@ function reachOf({ durable, index }: Segment, offset: number): number {
   return Math.min(durable, (slot < index.count ? index.offset(slot) : durable) + WINDOW_BYTES);
 }
 
-/** Undefined after an error of this class: a file that is gone or cannot be read is as lost as one with wrong bytes. */
+/** Runs a read; undefined after an `expected` error. An unreadable file is as lost as one with wrong bytes. */
 function attempt<T>(read: () => T, expected: typeof StorageError): T | undefined {
   try {
     return read();

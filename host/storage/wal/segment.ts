@@ -7,9 +7,9 @@ import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from ".
 import { RecordIndex } from "./record-index.js";
 
 const NAME = /^wal-(\d{10})\.log$/;
-/** A segment whose header may not be durable yet has this after its name. */
+/** The suffix of a segment whose header may not be durable yet. */
 const UNFINISHED = ".new";
-/** The first segment of a rewrite has this after its name until the rewrite is committed. */
+/** The suffix of a rewrite's first segment until the rewrite is committed. */
 export const PENDING_BASE = ".repair";
 
 export function segmentFile(directory: string, number: number): string {

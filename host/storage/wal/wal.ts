@@ -62,7 +62,7 @@ export interface WalOptions extends DirectoryOption {
   readonly random?: () => number;
   /** Called if recovery had to cut off a torn tail. Nothing that was reported durable is lost by that. */
   readonly onNotice?: (notice: TornTail) => void;
-  /** Told how long it took to write and sync each batch, in ms. */
+  /** Called with the time that it took to write and sync each batch, in ms. */
   readonly onSync?: (duration: number) => void;
   /**
    * The format version of new segments.
@@ -81,7 +81,7 @@ export interface WalOptions extends DirectoryOption {
   readonly bound?: BatchBound;
 }
 
-/** The public ones. */
+/** The names of the public options of `WalStorage`. */
 export const WAL_OPTIONS = [
   "directory",
   "folder",
@@ -254,7 +254,7 @@ export class WalStorage implements Storage {
     this.openParts().writer.sync();
   }
 
-  /** Resolves even if pending writes could not be made durable: that has been reported as failed. */
+  /** Closes the log. Resolves even if pending writes could not be made durable, which `failed` has reported. */
   async close(): Promise<void> {
     if (this.parts === undefined || this.closing) return;
     const { writer, reader, lock } = this.parts;
@@ -271,7 +271,7 @@ export class WalStorage implements Storage {
     }
   }
 
-  /** Unless somebody else releases it. */
+  /** Releases the directory's lock, unless the caller passed it in and will release it. */
   private release(lock: DirectoryLock): void {
     if (lock !== this.held) lock.release();
   }

@@ -34,22 +34,22 @@ export interface WriterOptions {
   readonly segmentBytes: number;
   /** Draws a random u32. */
   readonly random: () => number;
-  /** See SegmentHeader. */
+  /** The format version to write, if it is not that of a single node. */
   readonly version?: number | undefined;
-  /** Of the directory. */
+  /** The lock on the log's directory. */
   readonly lock: DirectoryLock;
-  /** The writer closes it. */
+  /** The second record of each batch's end, outside the segments. The writer closes it. */
   readonly bound: BatchBound;
 }
 
 export interface WriterEvents {
-  /** All writes up to this one are durable. */
+  /** Called when all writes up to `sequence` are durable. */
   durable(sequence: number): void;
-  /** A write or sync failed; called once. */
+  /** Called once, when a write or sync has failed. */
   failed(error: Error): void;
-  /** A file took no write, and a new one has taken it. Without this method, that is a failure. */
+  /** Called when a file could not be written, and was replaced. Without this handler, that is a failure. */
   damaged?: ((error: DamageError) => void) | undefined;
-  /** A segment is about to be removed. */
+  /** Called before a segment is removed. */
   removing(segment: Segment): void;
 }
 
@@ -63,7 +63,7 @@ export class Writer {
   /** Sequence number up to which writes should become durable. */
   private requested = 0;
   private running: Promise<void> | undefined;
-  /** The mark after the last batch, which may still be in flight. */
+  /** The write of the mark after the last batch, which may still be in flight. */
   private mark: Promise<void> | undefined;
   /** The wait before the next mark. */
   private lull: Promise<void> | undefined;
@@ -137,7 +137,7 @@ export class Writer {
     for (let awaited: Promise<void> | undefined; awaited !== this.saving; await awaited) awaited = this.saving;
   }
 
-  /** Copies the log into new segments, in place of the next batch. If it rejects with anything but the failure, the log goes on. */
+  /** Copies the log into new segments, in place of the next batch. A rejection alone does not end the log. */
   rewrite(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.rewritten = (error) => (error === undefined ? resolve() : reject(error));
@@ -146,7 +146,7 @@ export class Writer {
     });
   }
 
-  /** Ends when everything is durable, or with a failure. */
+  /** Closes the files once everything is durable, or the log has failed. */
   async close(): Promise<void> {
     this.sync();
     await this.running;
@@ -190,7 +190,7 @@ export class Writer {
     else this.markWhenIdle();
   }
 
-  /** While batches follow each other closely, marks between them would only cost time. */
+  /** Writes a mark once the log is idle. Between batches that follow closely, marks would only cost time. */
   private markWhenIdle(): void {
     const { durable } = this;
     this.lull ??= this.options.fs.lull?.().then(() => {
@@ -293,7 +293,7 @@ export class Writer {
     }
   }
 
-  /** A write to the active segment has failed. */
+  /** Handles a failed write: gives up the active segment if the error is survivable, or else fails the log. */
   private abandon(error: unknown): void {
     if (this.isSurvivable(error)) {
       this.isAbandoned = true;
@@ -456,7 +456,7 @@ export class Writer {
   }
 }
 
-/** The error without its hint, which is for a node that has stopped. */
+/** Converts a write error into damage, without its hint, which is for a node that has stopped. */
 function asDamage({ cause, file }: StorageError): DamageError {
   return new DamageError(`${file} takes no writes (${reasonOf(cause)})`, file);
 }

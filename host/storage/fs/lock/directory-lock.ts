@@ -20,17 +20,16 @@ import { Lease, STILL_MS } from "./lease.js";
 import { type FoundLock, findLocks, lockFile, removeLock, writeLock } from "./lock-file.js";
 import { identify, livenessOf, type ProcessIdentity, processLivenessOf, UNKNOWN } from "./process.js";
 
-/** ms between two looks at another's lock file. */
+/** The interval between checks of another process's lock file, in ms. */
 const LOOK_MS = 250;
-/** Consecutive looks without a change. They are counted, because a pause of this machine may have held up both
- * sides. */
+/** How many checks in a row must find a lock file unchanged. Time is not enough: a pause may hold up both sides. */
 const STILL_LOOKS = STILL_MS / LOOK_MS;
-/** ms for which two processes that met step back, at most. */
+/** The maximum random backoff of two processes that tried to lock at the same time, in ms. */
 const STEP_BACK_MS = 200;
-/** ms that an owner elsewhere may take to end: longer than a container gets to stop. */
+/** How long to wait for an owner elsewhere to end, in ms: longer than a container gets to stop. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 
-/** A process that runs holds the directory. */
+/** The directory is locked by a process that is still running. */
 export class DirectoryInUseError extends StorageError {
   constructor(
     message: string,
@@ -83,7 +82,7 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
 }
 
 /**
- * For a reader, which takes no lock. It does not see an owner in another container or on another host.
+ * Checks that no process here owns a directory, without locking it. It cannot see other containers or hosts.
  * @throws {StorageError} if an owner runs here
  */
 export function expectNoOwner(directory: string, self: ProcessIdentity = identify(process.pid)): void {
@@ -134,11 +133,11 @@ export function* take(
   }
 }
 
-/** The lock files of others. */
+/** Monitors the lock files of other processes in a directory. */
 class Rivals {
-  /** One of them has changed, so its owner runs. */
+  /** Whether one of the lock files has changed, which shows that its owner runs. */
   hasMoved = false;
-  /** The latest sign of each, and how many consecutive looks found the same. */
+  /** For each lock file, its latest sign of activity, and how many checks in a row found it unchanged. */
   readonly #seen = new Map<string, { readonly sign: string; looks: number }>();
 
   constructor(
@@ -147,8 +146,8 @@ class Rivals {
   ) {}
 
   /**
-   * Looks at all of them, and removes those whose owners have ended.
-   * @returns one that is left
+   * Checks all other lock files, and removes those whose owners have ended.
+   * @returns a lock that remains
    */
   watch(): FoundLock | undefined {
     let left: FoundLock | undefined;

@@ -17,7 +17,7 @@ import type { DirectoryLock } from "../file-system.js";
 import { isLocal } from "../local-disk.js";
 import { removeLock } from "./lock-file.js";
 
-/** ms from one heartbeat to the next. */
+/** The interval at which the owner touches its lock file as a heartbeat, in ms. */
 const BEAT_MS = 1000;
 /** An owner without a heartbeat for this many ms counts as gone. */
 export const STILL_MS = 5000;
@@ -31,7 +31,7 @@ export class Lease implements DirectoryLock {
   readonly #directory: string;
   readonly #file: string;
   readonly #inode: number;
-  /** Whether a look at the file takes less time than to have another thread do it. */
+  /** Whether the disk is local, so that checking the lock file synchronously is faster than on another thread. */
   readonly #isNear: boolean;
   readonly #timer: NodeJS.Timeout;
   #lose: (error: StorageError) => void = () => undefined;
@@ -84,7 +84,7 @@ export class Lease implements DirectoryLock {
     if (this.#loss === undefined) removeLock(this.#file);
   }
 
-  /** Shows that this process runs. Only one at a time, because the disk may hang. */
+  /** Touches the lock file, to show that this process runs. Only one touch is in flight, because the disk may hang. */
   #beat(): Promise<void> {
     this.#beating ??= this.#touch().finally(() => {
       this.#beating = undefined;
@@ -104,7 +104,7 @@ export class Lease implements DirectoryLock {
   }
 
   /**
-   * The file is gone, or it is unknown whether it exists.
+   * Handles a failed check of the lock file, which is gone or may be.
    * @returns the error to throw
    */
   #failed(cause: unknown): StorageError {

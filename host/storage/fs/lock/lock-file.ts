@@ -10,7 +10,7 @@ import * as fs from "node:fs";
 import { removeTree } from "../../../base/file-tree.js";
 import { type ProcessIdentity, UNKNOWN } from "./process.js";
 
-/** The last part is the thread. Earlier versions take it for a part of the boot id, so that they, too, watch the file. */
+/** The name of a lock file. Earlier versions take the last part, the thread, for part of the boot id. */
 const NAME = /^lock\.(\d+)\.(\d+)\.([0-9a-f-]{36}|[0-9a-f-]+?)(?:-([0-9a-f]+))?$/;
 /** An empty file is treated as one of an earlier version only after this many ms, because it may just be being
  * written. */
@@ -24,7 +24,7 @@ export interface FoundLock {
   readonly sign: string;
   /** ms since the file was changed. */
   readonly age: number;
-  /** Its contents may be missing only because it is being written. */
+  /** Whether the file is so new that its contents may be missing only because they are being written. */
   readonly isFresh: boolean;
 }
 

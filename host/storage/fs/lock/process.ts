@@ -24,7 +24,7 @@ const ENDED_STATES = ["Z", "X"];
 /** Identifies a process, even if another one has the same id before, after, or in another container. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In clock ticks since the system started, or without /proc in ms since 1970; "0" if unknown. */
+  /** When the process started: in clock ticks since boot, or without /proc in ms since 1970; "0" if unknown. */
   readonly startTime: string;
   /** Random for each start of the system; "0" if unknown. */
   readonly bootId: string;
@@ -32,7 +32,7 @@ export interface ProcessIdentity {
   readonly namespace: string;
   /** Name of its host or container, for messages; "0" if unknown. */
   readonly host: string;
-  /** Number of the worker thread in it; 0 for the main thread, which lives as long as the process. */
+  /** The id of the worker thread; 0 for the main thread, which lives as long as the process. */
   readonly thread: number;
 }
 
@@ -99,7 +99,7 @@ function namespaceOf(pid: number): string {
   }
 }
 
-/** Finds this process even if /proc belongs to another namespace and shows it with another number. */
+/** A process's name in /proc. This one is "self", because a /proc of another namespace gives it another number. */
 function procName(pid: number): string {
   return pid === process.pid ? "self" : String(pid);
 }

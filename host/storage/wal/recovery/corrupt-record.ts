@@ -49,7 +49,7 @@ export class StoredCorruptRecord implements CorruptRecord {
     return record.subarray(RECORD_HEADER_BYTES);
   }
 
-  /** Whether these entries give the record its checksum. */
+  /** Whether the record held these entries: with them in place of its body, its checksum is right. */
   held(entries: Uint8Array): boolean {
     if (entries.length !== this.length) return false;
     const record = readLocation(this.fs, this.location);
@@ -58,9 +58,9 @@ export class StoredCorruptRecord implements CorruptRecord {
   }
 
   /**
-   * Its last entry.
-   * @param body by default its own, if one flipped bit explains the checksum. Other damage that passes for one would also have to leave
-   *   well-formed entries
+   * The position of the record's last entry, if its body consists of well-formed entries.
+   * @param body by default the record's own, if one flipped bit explains the checksum. Other damage that passes for one
+   *   would also have to leave well-formed entries
    */
   findEnd(body = this.withBitCorrected()): EntryPosition | undefined {
     const entries = [...entriesIn(body ?? new Uint8Array(0))];

@@ -41,13 +41,13 @@ import { type RecordLocation, readLocation, StoredCorruptRecord } from "./corrup
 import { examineTail, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
-/** Another segment follows, so nothing is torn. */
+/** The decision for a bad record in a segment that another one follows, where nothing can be torn. */
 const BAD_RECORD = { action: "repair", reason: "a bad record" } as const;
 
 interface ScannedSpan extends Span {
   last: number;
   followsSnapshot: boolean;
-  /** In ascending order of `first`. */
+  /** The records that hold the span's entries, in ascending order of `first`. */
   readonly records: (RecordLocation & { readonly first: number })[];
 }
 
@@ -97,7 +97,7 @@ function asDamage(error: unknown): DamageError {
   throw error;
 }
 
-/** The facts so far. Its methods take the records and gaps in the order of the files. */
+/** The findings of a scan so far. Its methods take the records and gaps in the order of the files. */
 class Scan implements LogScan {
   readonly damage: string[] = [];
   readonly configurations: LogScan["configurations"][number][] = [];
@@ -158,7 +158,7 @@ class Scan implements LogScan {
     return concat(entries.slice(index - location.first, last + 1 - location.first));
   }
 
-  /** A segment header or the checkpoint says what the log was at this point. */
+  /** Takes the state of the log at this point, as a segment header or the checkpoint records it. */
   reached(state: LogState, lastTerm = 0): void {
     this.adoptVote(state);
     this.compacted = state.compacted;
@@ -172,12 +172,12 @@ class Scan implements LogScan {
     this.#isAtReached = true;
   }
 
-  /** A later batch, a mark or the checkpoint shows that the records so far were reported durable. */
+  /** Notes that the records so far were reported durable, as a later batch, a mark or the checkpoint shows. */
   confirm(): void {
     this.confirmed = this.#spans.at(-1)?.last ?? 0;
   }
 
-  /** All is read of the segment that the checkpoint names. */
+  /** Finishes the segment that the checkpoint names, and bounds the log's end by `lastBatch`. */
   ended(checkpoint: Checkpoint, lastBatch: LastBatch | undefined): void {
     this.adoptVote(checkpoint.state);
     if (lastBatch === undefined) return;
@@ -190,13 +190,13 @@ class Scan implements LogScan {
     if (this.head.term === undefined && hasRoom) this.reached(bound.state, bound.lastTerm);
   }
 
-  /** A log with an entry of the node's present term ends with one: only that term's leader has written to it since. */
+  /** Infers the last entry's term: a log with an entry of the node's current term must also end with one. */
   #inferLastTerm({ last, lastIndex, term }: LogState): number | undefined {
     const span = this.spans.at(-1);
     return lastIndex > 0 && span?.term === term && span.first <= last ? term : undefined;
   }
 
-  /** No earlier gap can hide a later term or vote than this one. */
+  /** Takes a term and vote that were found. No earlier gap can hide a later one. */
   adoptVote({ term, vote }: Pick<LogState, "term" | "vote">): void {
     this.isVoteKnown = true;
     if (term < this.term || (term === this.term && vote === 0)) return;
@@ -204,7 +204,7 @@ class Scan implements LogScan {
     this.vote = vote;
   }
 
-  /** A sound record. */
+  /** Takes a record whose checksum is right. */
   record(record: Uint8Array, location: RecordLocation): void {
     const view = viewOf(record);
     const index = recordIndex(view, 0);
@@ -218,7 +218,7 @@ class Scan implements LogScan {
     }
   }
 
-  /** A record with nothing but entries, which cannot be verified. */
+  /** Takes a record of entries whose checksum is wrong. */
   corruptRecord(record: StoredCorruptRecord): void {
     this.suspects.push(record);
     this.#interrupt();
@@ -227,7 +227,7 @@ class Scan implements LogScan {
     this.#corruptHead = this.head;
   }
 
-  /** So many bytes of unknown records. */
+  /** Takes a gap: this many bytes of unknown records. */
   gap(bytes: number): void {
     this.#interrupt();
     // A truncation, a compaction or a mark.
@@ -239,13 +239,13 @@ class Scan implements LogScan {
     this.head = { index: Math.min(UNBOUNDED, index), term: undefined };
   }
 
-  /** A whole file of unknown records. */
+  /** Takes a segment file that is missing, and may have held any records. */
   missing(reason: string): void {
     this.damage.push(reason);
     this.gap(Number.POSITIVE_INFINITY);
   }
 
-  /** Damage may hide the entry before the piece. If the log is compacted that far, any peer's snapshot identifies it. */
+  /** Links the current spans to a snapshot if the log is compacted up to them: damage may hide the entry before. */
   #linkToSnapshot(): void {
     const [span] = this.#piece;
     if (span !== undefined && span.first - 1 <= this.compacted) span.followsSnapshot = true;
@@ -321,7 +321,7 @@ interface SegmentFacts {
   readonly isLast: boolean;
   /** The checkpoint, if this is the last segment and has its number. */
   readonly checkpoint: Checkpoint | undefined;
-  /** See `LogEnd`. */
+  /** The log's last batch, after which nothing was reported durable: see `LogEnd`. */
   readonly lastBatch?: LastBatch | undefined;
 }
 
@@ -414,7 +414,7 @@ class SegmentScan {
 
   /**
    * @param spills whether the damage goes on after the record
-   * @returns whether it is a gap
+   * @returns whether the record counts as a gap
    */
   #badRecord(location: RecordLocation, salt: number, limit: number, spills: boolean): boolean {
     const { fs, scan } = this;

@@ -9,7 +9,7 @@
 
 import { invariant } from "../../../base/invariant.js";
 
-/** The contents of the place. tail.ts tells the kinds of bytes apart. */
+/** The kinds of contents that recovery may find where the valid records stop. tail.ts tells them apart. */
 export type Finding =
   | "no segment"
   | "end of file"
@@ -22,12 +22,12 @@ export type Finding =
   /** A sector for which the disk reports EIO. */
   | "unreadable";
 
-/** The strongest evidence about the place. */
+/** The strongest evidence that more was written where the valid records stop. */
 export type Evidence =
   | "none"
   /** `last-batch` says that a batch was begun there. */
   | "begun"
-  /** The next segment's header, a later record or a side file says that it was durable. A stale side file only says less. */
+  /** The next segment's header, a later record or a side file says that the log was durable there. */
   | "durable";
 
 export type Action = "create" | "open" | "truncate" | "repair";
