@@ -8,7 +8,7 @@ import { TransportError } from "../traits/transport.js";
 export interface SocketAddress {
   /** A name or an IP address, without brackets. */
   readonly host: string;
-  /** 1 to 65535. */
+  /** The port, from 1 to 65535. */
   readonly port: number;
 }
 

@@ -22,12 +22,12 @@ export interface ClusterIds {
   readonly identity: bigint;
 }
 
-/** Either id as people read it, wherever it is told. */
+/** Formats a cluster's id or identity for people: 0x and 16 hexadecimal digits. */
 export function formatCluster(cluster: bigint): string {
   return `0x${cluster.toString(16).padStart(16, "0")}`;
 }
 
-/** Why nothing is exchanged with a node whose cluster has another name. */
+/** The reason for refusing a node whose cluster has another name. */
 export function otherCluster(theirs: bigint, own: bigint): string {
   return `${OTHER_NAME} ${formatCluster(theirs)}, this node to cluster ${formatCluster(own)}`;
 }
@@ -96,7 +96,7 @@ export function drawIdentity(randomBytes: (length: number) => Uint8Array, provis
 
 const IDENTITY_BYTES = 8;
 
-/** Little-endian. */
+/** Encodes a cluster's identity as 8 bytes, little-endian. */
 export function encodeIdentity(identity: bigint): Uint8Array {
   const bytes = new Uint8Array(IDENTITY_BYTES);
   new DataView(bytes.buffer).setBigUint64(0, identity, true);

@@ -1,4 +1,4 @@
-/** Connects to other nodes, over TLS when there are credentials: for messages, for requests that are passed on, for commands. */
+/** Connects to other nodes, over TLS if there are credentials: for Raft, forwarded requests, and the command line. */
 
 import { Agent, type AgentOptions, type ClientRequestArgs } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -11,16 +11,16 @@ import { checkNodeIdentity } from "./tls/node-name.js";
 export class Dialer {
   readonly #credentials: CredentialSource | undefined;
   readonly #names: Names;
-  /** Sockets over which something can leave. */
+  /** The sockets that have connected, and finished their TLS handshake if they use TLS. */
   readonly #open = new WeakSet<object>();
 
-  /** @param seenAt where else to look for a host */
+  /** @param seenAt gives a further address for a host name: the one from which that peer is connected */
   constructor(credentials?: CredentialSource, seenAt?: SeenAt) {
     this.#credentials = credentials;
     this.#names = new Names({ seenAt });
   }
 
-  /** A socket that connects. With credentials, the other side has to show a certificate of a node, or of the host. */
+  /** Opens a connection. With credentials, the other side has to show a certificate of a node, or of the host. */
   readonly connect = ({ host, port }: SocketAddress): Socket => {
     const { lookup } = this.#names;
     const socket =
@@ -37,7 +37,7 @@ export class Dialer {
     return socket.setNoDelay(true).setKeepAlive(true);
   };
 
-  /** Calls back when what is written to a socket of this dialer can leave; at once if it already can. */
+  /** Calls back when a socket of this dialer is connected and can send; at once if it already is. */
   whenOpen(socket: Pick<Socket, "once">, opened: () => void): void {
     if (this.#open.has(socket)) opened();
     else socket.once(this.#credentials === undefined ? "connect" : "secureConnect", opened);
@@ -49,7 +49,7 @@ export class Dialer {
   }
 }
 
-/** Keeps connections of a dialer for requests over HTTP. */
+/** An HTTP agent that opens its connections with a {@link Dialer}. */
 export class DialingAgent extends Agent {
   constructor(
     private readonly dialer: Dialer,

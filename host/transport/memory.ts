@@ -13,9 +13,12 @@ import { type NodeId, type Transport, TransportError, type TransportEvents } fro
 
 /** The limits of a `MemoryNetwork`, and when it delivers its messages. */
 export interface MemoryNetworkOptions {
-  /** Messages waiting for one node; one more replaces the oldest. Default 4096. */
+  /** The maximum number of messages that wait for one node. Beyond it, the oldest is dropped. Default 4096. */
   readonly maxMessages?: number;
-  /** Bytes waiting for one node, with the same rule. A longer message is never delivered. Default 16 MiB. */
+  /**
+   * The maximum bytes that wait for one node; beyond it, the oldest messages are dropped. A longer message is never
+   * delivered. Default 16 MiB.
+   */
   readonly maxBytes?: number;
   /** Runs a task in a later tick, never at once. Default: the event loop's next tick. Tests may keep the task and run
    * it when they choose. */
@@ -28,9 +31,9 @@ export type MessageFilter = (from: NodeId, to: NodeId, bytes: Uint8Array) => boo
 /** Counts of messages since the network was made. */
 export interface MemoryNetworkStats {
   delivered: number;
-  /** Dropped because an inbox was full, or the node was not there. */
+  /** Messages dropped because an inbox was full, or the node was not there. */
   dropped: number;
-  /** Dropped by the filter. */
+  /** Messages dropped by the filter. */
   filtered: number;
 }
 
@@ -45,7 +48,7 @@ interface Letter {
 /** A node's connection to the network, from its `start` to its `stop`. */
 interface Station {
   readonly events: TransportEvents;
-  /** The nodes that sent it something. */
+  /** The nodes that have sent this node a message. */
   readonly met: Set<NodeId>;
   inbox: Letter[];
   inboxBytes: number;

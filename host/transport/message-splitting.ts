@@ -1,12 +1,12 @@
 /**
- * Makes messages fit members that take only shorter ones. Part of an Append, or of a chunk of a snapshot, is as good as all of it:
- * the receiver answers how far it got, and the leader continues there.
+ * Shortens messages for members with a lower size limit. Part of an Append, or of a snapshot's chunk, is as good as all
+ * of it: the receiver reports how far it got, and the leader continues there.
  */
 
 import { Append, Header, MessageFlag, MessageFormat, MessageKind } from "../core/abi.js";
 import { entrySizeAt } from "../core/entry.js";
 
-/** The message; of a longer one, as much as fits `limit` bytes. An entry is never split, so one that is too long stays. */
+/** Shortens a message to at most `limit` bytes. An entry is never split, so a single one that is too long stays. */
 export function splitToFit(message: Uint8Array, limit: number): Uint8Array {
   if (message.length <= limit) return message;
   if (message[Header.kind] === MessageKind.APPEND) return firstEntries(message, limit);
@@ -37,7 +37,7 @@ function startOfChunk(message: Uint8Array, limit: number): Uint8Array {
   return part;
 }
 
-/** A copy, because the core may send the whole message to another member. */
+/** The first `length` bytes of a message, copied because the core may send the whole message to another member. */
 function partOf(message: Uint8Array, length: number): Uint8Array {
   const part = new Uint8Array(message.subarray(0, length));
   viewOf(part).setUint32(Header.length, length, true);

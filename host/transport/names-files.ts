@@ -8,14 +8,14 @@ import { join } from "node:path";
 const { SystemRoot: windows = "C:\\Windows" } = process.env;
 const HOSTS_FILE = process.platform === "win32" ? join(windows, "System32\\drivers\\etc\\hosts") : "/etc/hosts";
 const RESOLVER_FILE = "/etc/resolv.conf";
-/** Always this machine (RFC 6761, 6.3), whether or not a file says so. */
+/** The name that always means this machine (RFC 6761, 6.3), whether or not a file says so. */
 const LOCALHOST = "localhost";
 const LOOPBACK: readonly LookupAddress[] = [
   { address: "127.0.0.1", family: 4 },
   { address: "::1", family: 6 },
 ];
 
-/** Where the search domains are configured. */
+/** The resolver's search settings, as resolv.conf has them. */
 export interface Search {
   readonly domains: readonly string[];
   /** A name with this many dots is first tried as it is. */
@@ -58,7 +58,7 @@ export function candidatesOf(host: string, { domains, dots }: Search): string[] 
   return host.split(".").length > dots ? [host, ...searched] : [...searched, host];
 }
 
-/** A missing file says nothing. */
+/** The text of a file; empty if it cannot be read. */
 function contentsOf(file: string): string {
   try {
     return readFileSync(file, "utf8");

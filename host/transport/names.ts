@@ -24,7 +24,7 @@ const ROUNDS = 2;
 const LOOKUP_TIMEOUT_MS = 4000;
 /** ms for which a response, or a failure, stays valid. */
 const LIFETIME_MS = 1000;
-/** ms to wait for the addresses of the other family once those of one have arrived (RFC 8305, 3). */
+/** The wait for the addresses of the other IP family once those of one have arrived, in ms (RFC 8305, 3). */
 const OTHER_FAMILY_MS = 50;
 /** Names that are remembered: more than a cluster has members. */
 const MAX_NAMES = 256;
@@ -35,20 +35,20 @@ const LINK_LOCAL_NAME = /^[^.]+(\.local)?\.?$/i;
 export type SeenAt = (host: string) => string | undefined;
 
 export interface NamesOptions {
-  /** Its addresses are tried after those from the name servers. */
+  /** Gives the address from which a host is connected. It is tried after those from the name servers. */
   readonly seenAt?: SeenAt | undefined;
   /** Name servers, as "address:port". Default: those of the system. */
   readonly servers?: readonly string[];
   /** Domains in which a name is looked up. Default: those of the system. */
   readonly search?: Search;
-  /** Default: `getaddrinfo`. */
+  /** The system's resolver. Default: `getaddrinfo`. */
   readonly system?: SystemLookup;
 }
 
 interface Known {
   /** The newest look-up; it never rejects. */
   readonly response: Promise<readonly LookupAddress[] | NameError>;
-  /** Until when that is valid, on the monotonic clock; infinite during the look-up. */
+  /** Until when `response` is valid, on the monotonic clock; infinite during the look-up. */
   until: number;
   /** The name's last addresses. */
   last: readonly LookupAddress[];
@@ -77,7 +77,7 @@ export class Names {
     this.#system = new SystemResolver(options.system);
   }
 
-  /** For `net.connect` and `http.request`. */
+  /** The `lookup` option for `net.connect` and `http.request`. */
   readonly lookup: LookupFunction = (host, { all, family }, callback) => {
     this.find(host).then(
       (found) => {

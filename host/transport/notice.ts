@@ -47,10 +47,10 @@ export class NoticeThrottle {
   readonly #onNotice: ((notice: Notice) => void) | undefined;
   readonly #intervalMs: number;
   readonly #now: () => number;
-  /** For each kind, so its size is bounded: when the last notice was reported, and how many were withheld since. */
+  /** For each kind of notice: when the last one was reported, and how many were withheld since. */
   readonly #told = new Map<NoticeKind, { at: number; withheld: number }>();
 
-  /** `now` is a monotonic clock in ms. */
+  /** Passes on at most one notice of each kind per `intervalMs`. `now` is a monotonic clock in ms. */
   constructor(onNotice: ((notice: Notice) => void) | undefined, intervalMs: number, now: () => number) {
     this.#onNotice = onNotice;
     this.#intervalMs = intervalMs;

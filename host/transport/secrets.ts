@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { TransportError } from "../traits/transport.js";
 
-/** PEM in any encoding, base64 or hexadecimal digits. The shortest key has 64 characters. */
+/** Matches text that looks like a key: PEM in any encoding, or 64 or more base64 or hexadecimal digits. */
 const KEY_LIKE = /-----BEGIN |\0|^["']?[A-Za-z0-9+/=\s]{64,}["']?$/;
 
 /** @throws {TransportError} that does not quote the text, if it looks like a key and names no file */

@@ -3,5 +3,5 @@
 import type { TcpStats } from "./tcp/context.js";
 import type { UdpStats } from "./udp/udp-options.js";
 
-/** Without connections there is less to count. */
+/** The counters of a TCP transport, or of a UDP transport, which has fewer. */
 export type TransportStats = Readonly<TcpStats> | Readonly<UdpStats>;

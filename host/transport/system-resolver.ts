@@ -14,7 +14,7 @@ import { codeOf } from "../base/fs-errors.js";
 /** ms that a caller waits for a name's first answer. A later answer serves the next caller. */
 const WAIT_MS = 1500;
 
-/** Rejects with the code ENOTFOUND if the name does not exist. */
+/** Looks up a host name with the system's resolver. Rejects with the code ENOTFOUND if the name does not exist. */
 export type SystemLookup = (host: string) => Promise<readonly LookupAddress[]>;
 
 /** Resolves when the last queued call of this process has ended. */

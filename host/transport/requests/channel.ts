@@ -8,14 +8,14 @@ import { type Endpoint, encodePacket, PACKET_HEADER_BYTES, type Packet } from ".
 export const MAX_PAYLOAD_BYTES = 32 << 20;
 /** The limit on all payloads that are being received, handled, or kept for their receivers. */
 const MAX_BUFFERED_BYTES = 4 * MAX_PAYLOAD_BYTES;
-/** Raft's messages wait behind a packet, so even a stream carries no longer ones. */
+/** The maximum size of a packet, even over TCP, because Raft's messages have to wait behind it. */
 const MAX_PACKET_BYTES = 64 << 10;
 
 export const EMPTY = new Uint8Array(0);
 
 export interface ChannelOptions extends Endpoint {
   readonly transport: Pick<Transport, "send" | "maxMessageBytes">;
-  /** The only source of time and chance. */
+  /** The only source of timers and randomness. */
   readonly runtime: {
     after(ms: number, task: () => void): () => void;
     random(): number;
@@ -29,7 +29,7 @@ export interface Outgoing {
   readonly peer: NodeId;
   readonly requestId: number;
   readonly payload: Uint8Array;
-  /** Fixed for a payload, although the transport's limit may change. */
+  /** The fragment size. It is fixed for a payload, although the transport's limit may change. */
   readonly fragmentBytes: number;
 }
 

@@ -47,7 +47,7 @@ export class Download {
     return this.#payload.length;
   }
 
-  /** Duplicates and fragments that were not fetched are ignored. */
+  /** Adds a fragment to the payload. Duplicates and fragments that were not fetched are ignored. */
   add({ fragment, offset, total }: Packet): void {
     const isWhole = total === this.bytes && fragment.length === Math.min(this.#fragmentBytes, total - offset);
     if (!isWhole || !this.#missing.delete(offset)) return;

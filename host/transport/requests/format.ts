@@ -32,7 +32,7 @@ const WORD = 2 ** 32;
 
 export const PACKET_HEADER_BYTES = 48;
 
-/** None of these is a kind of Raft message. */
+/** The types of packets. None of their numbers is a kind of Raft message. */
 export const PacketType = {
   REQUEST: 0x40,
   RESPONSE: 0x41,
@@ -52,7 +52,7 @@ export const RequestKind = {
   IDENTITY: 3,
   /** Has a server record that its cluster may have users. */
   RECORD_USERS: 12,
-  /** Whether a server has these voters, and no such record. */
+  /** Whether a server has the given voters, and no record that its cluster may have users. */
   HAS_NO_USERS_RECORD: 13,
   /** Whether a server leads a cluster that has no users, and is not getting any. */
   HAS_NO_USERS: 14,

@@ -7,7 +7,7 @@ import { type Packet, PacketType, ResponseStatus } from "./format.js";
 
 const MAX_CALLS = 4096;
 const DEFAULT_TIMEOUT = 5000;
-/** Ids begin below this, which leaves as much room above it. */
+/** The first request id is drawn below this, which leaves as much room above it. */
 const MAX_FIRST_ID = 2 ** 52;
 
 export interface RequestOptions {
@@ -41,7 +41,7 @@ interface Call {
 export class Requester {
   readonly #channel: Channel;
   readonly #calls = new Map<number, Call>();
-  /** Drawn at the first request, so that a late response to an earlier process matches no call. */
+  /** The next request id. The first is random, so that a late response to an earlier process matches no call. */
   #nextId: number | undefined;
   #isClosed = false;
 

@@ -7,7 +7,10 @@ import { type Packet, PacketType, ResponseStatus } from "./format.js";
 
 const MAX_CONTEXTS = 4096;
 
-/** Returns the response, and must not change it afterwards. The request is the handler's to keep. An error reaches the requester as text. */
+/**
+ * A handler of peer requests. It may keep the request, and must not change the response after returning it. An error
+ * reaches the requester as text.
+ */
 export type RequestHandler = (request: Uint8Array, from: NodeId) => Uint8Array | Promise<Uint8Array>;
 
 /** A request from its first fragment until its response is sent. */
@@ -15,7 +18,7 @@ interface RequestContext {
   readonly key: string;
   readonly peer: NodeId;
   readonly requestId: number;
-  /** Its share of the memory budget. */
+  /** The request's share of the memory budget, in bytes. */
   reserved: number;
   download?: Download | undefined;
   /** A response of several fragments, which is kept until it has been fetched. */

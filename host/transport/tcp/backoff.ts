@@ -24,7 +24,7 @@ export class Backoff {
     return Math.ceil(ceiling * (0.5 + this.#random() / 2));
   }
 
-  /** An attempt succeeded: start again with short waits. */
+  /** Starts again with short waits. Call it when an attempt has succeeded. */
   reset(): void {
     this.#ceiling = this.#min;
   }

@@ -34,7 +34,7 @@ export interface Ending {
 /** Manages a connection until both hellos have been exchanged. */
 export interface ConnectionGreeter {
   /**
-   * The peer has said hello.
+   * Called when the peer's hello has arrived.
    * @returns the owner of the connection from now on, or why the peer is refused
    */
   greeted(hello: Hello): ConnectionOwner | string;
@@ -43,15 +43,15 @@ export interface ConnectionGreeter {
   ended(connection: Connection, ending: Ending | undefined): void;
 }
 
-/** Manages the connection after that. */
+/** Manages a connection once both hellos have been exchanged. */
 export interface ConnectionOwner extends Pick<ConnectionGreeter, "ended"> {
-  /** Both hellos have been exchanged: messages may follow. */
+  /** Called when both hellos have been exchanged, so that messages may follow. */
   opened(connection: Connection): void;
-  /** The peer has answered a ping, after so many ms. */
+  /** Called when the peer has answered a ping, with the round trip in ms. */
   alive(roundTrip: number): void;
-  /** A batch has been written, and there is room for the next one. */
+  /** Called when a batch has been written, and there is room for the next one. */
   written(batch: Batch): void;
-  /** The peer gives up the connection. Messages that it has sent may still arrive, but nothing can be sent to it. */
+  /** Called when the peer gives up the connection. Its messages may still arrive, but nothing can be sent to it. */
   left(connection: Connection): void;
 }
 
@@ -66,7 +66,7 @@ export class Connection implements Ranked {
   readonly #greeter: ConnectionGreeter;
   #owner: ConnectionOwner | undefined;
   #state: "greeting" | "open" | "leaving" | "closed" = "greeting";
-  /** 0 until this node has said hello. */
+  /** The number of this node's hello on this connection; 0 until it is sent. */
   #ownNumber = 0n;
   #peer: Hello | undefined;
   /** Limits the time for the hellos, for pings, or for draining, depending on the state. */
@@ -81,9 +81,9 @@ export class Connection implements Ranked {
   /** A ping will be answered as soon as everything before it has been written. Otherwise answers to a peer that never
    * reads would pile up. */
   #pongDue = false;
-  /** The socket has a batch. */
+  /** Whether a batch is being written to the socket. */
   #writing = false;
-  /** That batch was already there at the last ping, because the kernel's buffer is full. */
+  /** Whether the same batch was already being written at the last ping, because the kernel's buffer is full. */
   #stuck = false;
 
   constructor(socket: Socket, remote: string, dialled: boolean, context: TcpContext, greeter: ConnectionGreeter) {
@@ -136,7 +136,7 @@ export class Connection implements Ranked {
     return this.#ownNumber > 0n;
   }
 
-  /** Whether it is open and accepts a batch. */
+  /** Whether the connection is open and accepts a batch. */
   get isReady(): boolean {
     return this.#state === "open" && !this.#writing;
   }
@@ -184,7 +184,7 @@ export class Connection implements Ranked {
     if (error !== undefined) this.#endBadFrame(error);
   }
 
-  /** This node may have learned its cluster's identity since the hellos. */
+  /** Checks the peer's cluster identity again, because this node may have learned its own since the hellos. */
   #checkIdentity(): string | undefined {
     if (this.#peer === undefined) return undefined;
     const { cluster, clusterIdentity: identity = NO_IDENTITY } = this.#peer;
@@ -305,7 +305,7 @@ export class Connection implements Ranked {
     this.#end({ kind: "bad-frame", reason: `received ${error}` });
   }
 
-  /** The only way in which it ends without `close`. */
+  /** Ends the connection and tells its owner. Apart from `close`, this is the only way in which it ends. */
   #end(ending: Ending | undefined, release: () => void = () => this.#socket.destroy()): void {
     if (this.#state === "closed") return;
     this.#state = "closed";

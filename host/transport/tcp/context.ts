@@ -58,14 +58,14 @@ export interface TcpContext {
   nextHello(): Hello;
   /** A socket that connects to an address. */
   connect(address: SocketAddress): Socket;
-  /** Why the other end may not speak for a node, by its certificate; left out where there are none. */
+  /** Checks a peer's certificate against its node id, and returns the reason to refuse it. Omitted without TLS. */
   readonly verifyNodeId?: ((socket: Socket, id: NodeId) => string | undefined) | undefined;
   readonly limits: TcpLimits;
   readonly stats: TcpStats;
   readonly events: TransportEvents;
   readonly sockets: SocketSet;
   readonly random: () => number;
-  /** A separate gate for each peer and for the listener, so that one cannot silence another. */
+  /** Creates a throttle for notices. Each peer and the listener have their own, so one cannot silence another. */
   newGate(): NoticeThrottle;
 }
 
@@ -78,7 +78,7 @@ export class SocketSet {
     socket.once("close", () => this.#open.delete(socket));
   }
 
-  /** Another socket, which closes it, has replaced it. */
+  /** Stops tracking a socket that another one wraps, and will close. */
   forget(socket: Socket): void {
     this.#open.delete(socket);
   }

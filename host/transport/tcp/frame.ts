@@ -37,7 +37,7 @@ const FRAME_MAGIC = 0x3146524d;
 const LENGTH_OFFSET = 4;
 const CRC_OFFSET = 8;
 
-/** With which a connection over TLS begins (RFC 8446, 5.1). */
+/** The first byte of a TLS connection (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 22;
 const TLS_MAJOR = 3;
 
@@ -86,7 +86,7 @@ export class FrameDecoder {
   /** The longest payload accepted, in bytes. May be changed between frames. */
   maxPayloadBytes: number;
   readonly #sink: FrameSink;
-  /** The start of the header of an incomplete frame: the first `#held` bytes. */
+  /** The buffer whose first `#held` bytes are the beginning of an incomplete frame. */
   #partial = new Uint8Array(0);
   #held = 0;
   #error: string | undefined;

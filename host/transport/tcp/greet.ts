@@ -11,17 +11,17 @@ import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
 import { encodeHello, MAX_HELLO_BYTES, PROBE_NUMBER, PROTOCOL_VERSION } from "./hello.js";
 
 const TIMEOUT_MS = 5000;
-/** A hello up to the end of the cluster's id. */
+/** The length of a hello up to the end of the cluster's id. */
 const MIN_HELLO_BYTES = 16;
 
 export interface Greeting {
   readonly id: NodeId;
   readonly cluster: bigint;
-  /** The address of this host on the way to the node. */
+  /** The local address of the connection to the node. */
   readonly localHost: string;
 }
 
-/** Rejects with the socket's error, or with a {@link TransportError} if no node responds. */
+/** Exchanges hellos with the node at an address. Rejects with the socket's error, or a {@link TransportError}. */
 export async function greet(
   address: SocketAddress,
   own: { readonly id: NodeId; readonly cluster: bigint; readonly tls: CredentialSource | undefined },

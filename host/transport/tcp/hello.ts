@@ -38,16 +38,16 @@ const IDENTIFIED_HELLO_BYTES = 40;
 export interface Identity {
   readonly version: number;
   readonly sender: NodeId;
-  /** An unsigned 64-bit number. */
+  /** The cluster's id, an unsigned 64-bit number. */
   readonly cluster: bigint;
-  /** An unsigned 64-bit number. */
+  /** An unsigned 64-bit number that the node drew when it started. */
   readonly incarnation: bigint;
 }
 
 export interface Hello extends Identity {
-  /** An unsigned 64-bit number. */
+  /** The sequence number of this hello among all that the sender's incarnation has sent. */
   readonly number: bigint;
-  /** Left out while the sender does not know it. */
+  /** The cluster's identity. It is left out while the sender does not know it. */
   readonly clusterIdentity?: bigint;
 }
 

@@ -10,13 +10,14 @@ export interface TcpLimits {
    * message size, unless another node's core takes only shorter ones.
    * Default: the largest that a core can have, 16 MiB, or what `maxQueueBytes` has room for. */
   readonly maxMessageBytes: number;
-  /** Messages waiting for one peer. Beyond a full in-flight window, older messages are out of date anyway. */
+  /** The maximum number of messages that wait for one peer. Beyond a full window, older ones are outdated anyway. */
   readonly maxQueueMessages: number;
   /** Bytes waiting for one peer, including framing: the memory that a slow peer may cost. The socket may hold one more
    * batch (64 KiB or one long message). */
   readonly maxQueueBytes: number;
-  /** Accepted connections. Every peer needs at most one, and a second while it reconnects; the rest is room for
-   * strays. */
+  /**
+   * The maximum number of accepted connections. A peer needs one, or two while it reconnects; the rest is for strays.
+   */
   readonly maxConnections: number;
   /** ms for an attempt to connect, including the peer's hello. Also for draining a connection that is given up. */
   readonly connectTimeoutMs: number;

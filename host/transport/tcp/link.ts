@@ -23,7 +23,7 @@ import { type Batch, SendQueue } from "./send-queue.js";
 import { crossed, takesOver } from "./tie-break.js";
 
 export class Link implements ConnectionGreeter, ConnectionOwner {
-  /** The ms that the last ping took to the peer and back; undefined before the first. */
+  /** The round trip of the last ping, in ms; undefined before the first. */
   roundTrip: number | undefined;
   readonly #peer: NodeId;
   readonly #context: TcpContext;
@@ -35,20 +35,20 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
   #address: SocketAddress | undefined;
   /** The connection used for sending. */
   #active: Connection | undefined;
-  /** The attempt in progress. */
+  /** The connection attempt in progress. */
   #dialling: Connection | undefined;
-  /** Waits for the next attempt. */
+  /** The timer for the next connection attempt. */
   #timer: NodeJS.Timeout | undefined;
   /** The address has changed, and no connection was opened since: this node connects although there is a connection. */
   #moved = false;
   #closed = false;
   #everConnected = false;
   #flushScheduled = false;
-  /** A message waits for those of the next tick. */
+  /** Whether a queued message waits to be written with those of the next tick. */
   #isWaiting = false;
   /** Messages have been dropped, and the queue has not been empty since. */
   #overflowing = false;
-  /** Something to tell the core outside `send`. */
+  /** The reason to report the peer as unreachable to the core, which must not be called from inside `send`. */
   #hint: string | undefined;
 
   /** @param unused is called when there is neither a connection nor an address to open one */
@@ -166,7 +166,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#flush();
   }
 
-  /** Not earlier, so that a peer which opens connections and ends them is retried more and more slowly. */
+  /** Records a ping's response. Only this resets the backoff, so a flapping peer is retried more and more slowly. */
   alive(roundTrip: number): void {
     this.roundTrip = roundTrip;
     this.#backoff.reset();
@@ -198,7 +198,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     if (this.#active === undefined) this.#tellUnreachable(ending.reason);
   }
 
-  /** There is a new connection, or one to another process of the peer, or the peer has given up the previous one. */
+  /** Reports a connection that is new, leads to a new process of the peer, or follows one that the peer gave up. */
   #connected(connection: Connection, current: Connection | undefined): void {
     const { stats } = this.#context;
     stats.connects += 1;
@@ -280,7 +280,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#gate.tell(kind, `${this.#name(this.#active)}: ${reason}`, this.#peer);
   }
 
-  /** For the core, if the peer is one of its members. */
+  /** Tells the core that the peer is unreachable, if it is one of its members. */
   #tellUnreachable(reason: string): void {
     if (this.#address !== undefined) this.#context.events.unreachable(this.#peer, reason);
   }

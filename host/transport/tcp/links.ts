@@ -60,7 +60,6 @@ export class Links implements ConnectionGreeter {
     if (this.#dials) link.dial();
   }
 
-  /** Removes a peer. */
   remove(peer: NodeId): void {
     this.#links.get(peer)?.forget();
   }
@@ -69,7 +68,7 @@ export class Links implements ConnectionGreeter {
     this.#links.get(to)?.send(bytes, mayWait);
   }
 
-  /** A peer has connected to this node. */
+  /** Takes a connection that a peer has opened to this node. */
   accept(socket: Socket): void {
     // Asked now, because a closed socket no longer knows.
     const origin = formatAddress(socket.remoteAddress ?? "unknown", socket.remotePort ?? 0);

@@ -96,7 +96,7 @@ export class Listener {
   }
 }
 
-/** The rest of OpenSSL's message is not for people. */
+/** The short reason of a TLS error, without the rest of OpenSSL's message. */
 function reasonOf(error: Error): string {
   return "reason" in error ? String(error.reason) : error.message;
 }

@@ -30,7 +30,7 @@ export interface Batch {
 export class SendQueue {
   readonly #maxMessages: number;
   readonly #maxBytes: number;
-  /** Oldest first, none of them empty. */
+  /** The slabs with waiting frames, oldest first. None is empty. */
   readonly #slabs: Slab[] = [];
   /** A free buffer of SLAB_BYTES. */
   #pooled: Uint8Array | undefined;
@@ -85,8 +85,8 @@ export class SendQueue {
   }
 
   /**
-   * Drops everything.
-   * @returns how many messages that were.
+   * Drops all waiting messages.
+   * @returns how many there were
    */
   clear(): number {
     const dropped = this.#messages;

@@ -35,7 +35,10 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
   readonly id: NodeId;
   /** The cluster's id, an unsigned 64-bit number; nodes of another cluster are refused. */
   readonly cluster: bigint;
-  /** The cluster's drawn identity, or 0n until this node knows it. Nodes with another one are refused, whatever their `cluster` is. */
+  /**
+   * The cluster's random identity, or 0n until this node knows it. Nodes with another one are refused, whatever their
+   * `cluster` is.
+   */
   readonly identity?: (() => bigint) | undefined;
   /** Name or address of the interface to listen on, an IPv6 address without brackets. "0.0.0.0" or "::" for all. */
   readonly host: string;
@@ -132,7 +135,7 @@ export class TcpTransport implements Transport {
     return this.#context.identity.cluster;
   }
 
-  /** Of a longer message, a part is sent that the receiver can use. */
+  /** The maximum length of a message. Of a longer one, only a part that the receiver can use is sent. */
   get maxMessageBytes(): number {
     return this.#context.limits.maxMessageBytes;
   }
@@ -250,7 +253,7 @@ function checkOptions(options: TcpTransportOptions): void {
   checkSocket(options);
 }
 
-/** @throws {TransportError} if these are no credentials, such as the files alone */
+/** @throws {TransportError} if `tls` is not a credential source, such as an object of file names */
 function optionsIn(tls: CredentialSource | null): SecureContextOptions {
   const options: SecureContextOptions | undefined = tls?.current?.options;
   if (options !== undefined) return options;

@@ -22,7 +22,7 @@ export interface Ranked {
   readonly peerIncarnation: bigint;
 }
 
-/** Whether `later`, on which hellos have just been exchanged, replaces `current`. `ownIsLower`: of the two ids. */
+/** Whether the new connection `later` replaces `current`. `ownIsLower` says if this node has the lower id. */
 export function takesOver(later: Ranked, current: Ranked, ownIsLower: boolean): boolean {
   if (crossed(later, current)) return later.dialled === ownIsLower;
   if (later.peerIncarnation !== current.peerIncarnation) return true;

@@ -7,15 +7,15 @@ import type { CredentialSource, LoadedCredentials } from "./credentials.js";
 
 export interface AcceptorOptions {
   readonly credentials: CredentialSource;
-  /** The oldest version that is spoken. */
+  /** The oldest TLS version that is accepted. */
   readonly minVersion: SecureVersion;
-  /** Protocols that may be asked for, the preferred one first. */
+  /** The ALPN protocols that a client may ask for, the preferred one first. */
   readonly protocols?: readonly string[];
-  /** ms for a handshake. */
+  /** The time limit for a handshake, in ms. */
   readonly timeoutMs: number;
-  /** Whether the other side has shown a certificate that is trusted is for the caller to look at. */
+  /** Called after a handshake. The caller has to check whether the other side's certificate is trusted. */
   readonly onSecure: (secure: TLSSocket, accepted: Socket) => void;
-  /** A handshake came to nothing, and the connection has ended. */
+  /** Called when a handshake has failed, and the connection has ended. */
   readonly onFailure: (origin: string, error: Error) => void;
 }
 
@@ -23,7 +23,7 @@ export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
   #used: LoadedCredentials;
-  /** Connections that shake hands, by where they come from. */
+  /** The connections whose handshake is in progress, by remote address. */
   readonly #accepted = new Map<string, Socket>();
 
   constructor(options: AcceptorOptions) {

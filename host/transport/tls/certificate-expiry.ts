@@ -9,13 +9,13 @@ const SOON_DAYS = 30;
 
 export interface CertificateExpiryMonitorOptions {
   readonly current: () => SecureContextOptions;
-  /** Called once a day. */
+  /** Called once a day while the certificates are about to expire. */
   readonly onEndingSoon: (end: Date, days: number) => void;
 }
 
 export class CertificateExpiryMonitor {
   readonly #options: CertificateExpiryMonitorOptions;
-  /** The days that were left when it was mentioned last. */
+  /** The days that were left at the last warning. */
   #told: number | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -41,7 +41,7 @@ export class CertificateExpiryMonitor {
   }
 }
 
-/** When the own certificate ends, or the last of the authorities that are trusted, in ms since 1970. Infinite if neither is known. */
+/** When the node's certificate or the last trusted authority expires, in ms since 1970; infinite if unknown. */
 export function expiryOf({ ca, cert }: SecureContextOptions): number {
   const [own = Number.POSITIVE_INFINITY] = endsIn(cert);
   const authorities = endsIn(ca);

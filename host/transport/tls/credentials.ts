@@ -16,28 +16,28 @@ import { isPem, type PemInput, pemOrPath } from "./pem-input.js";
 import { testHandshake } from "./self-test.js";
 
 /**
- * Each field is the name of a file or its contents. Only files are reloaded.
+ * A node's TLS files. Each field is the name of a file or its contents. Only files are reloaded.
  * @typeParam Pem give {@link PemInput} to allow buffers
  */
 export interface CredentialFiles<Pem extends PemInput = string> {
   /** The certificates of the authorities that are trusted, as PEM. */
   readonly ca: Pem;
-  /** The own certificate, followed by those between it and the authority. A client may have none. */
+  /** This side's certificate, followed by any intermediate ones. A client may have none. */
   readonly cert?: Pem | undefined;
-  /** The key of that certificate. */
+  /** The private key of `cert`. */
   readonly key?: Pem | undefined;
 }
 
 /** The options of `Credentials`: a certificate, its key and its authority. */
 export interface CredentialsOptions<Pem extends PemInput = string> extends CredentialFiles<Pem> {
-  /** The files have changed, and are used from now on, or refused. */
+  /** Called when the files have changed, and were either loaded or refused. */
   readonly onNotice?: ((message: string, isRefused: boolean) => void) | undefined;
 }
 
-/** The contents of the files. */
+/** The loaded contents of the certificate, key and authority files. */
 export interface LoadedCredentials {
   readonly options: SecureContextOptions;
-  /** For connecting to others. */
+  /** The TLS context for connecting to others. */
   readonly context: SecureContext;
 }
 
@@ -53,9 +53,9 @@ export interface CredentialSource {
 
 export type CredentialCheck = (options: SecureContextOptions) => void;
 
-/** ms from one look at the files to the next. */
+/** The interval between checks of the files, in ms. */
 const LOOK_INTERVAL_MS = 1000;
-/** Between nodes, and from the command line to nodes: both sides can. */
+/** The TLS version between nodes, and from the command line to nodes, where both sides support it. */
 const OWN_VERSION = "TLSv1.3";
 
 /**
@@ -67,7 +67,7 @@ const OWN_VERSION = "TLSv1.3";
 export class Credentials implements CredentialSource {
   readonly #options: CredentialsOptions;
   #loaded: LoadedCredentials;
-  /** By which a change of the files shows. */
+  /** A fingerprint of the files, by which a change is detected. */
   #stamp: string;
   #lookFrom = performance.now() + LOOK_INTERVAL_MS;
   readonly #checks: CredentialCheck[] = [];
@@ -109,7 +109,7 @@ export class Credentials implements CredentialSource {
     this.#timer = setInterval(() => this.#look(), LOOK_INTERVAL_MS).unref();
   }
 
-  /** Looks only when a connection needs the files. */
+  /** Stops the periodic checks. The files are then checked only when a connection needs them. */
   stop(): void {
     clearInterval(this.#timer);
   }
@@ -229,7 +229,7 @@ function checkDates(file: string, { validFrom, validTo }: X509Certificate): stri
 }
 
 /**
- * OpenSSL alone would take a key of another type, or none, and fail in each handshake.
+ * Checks that the key fits the certificate. OpenSSL would accept one of another type, and fail each handshake.
  * @throws {TransportError}
  */
 function expectKey(certFile: string, cert: string, keyFile: string, text: string): void {

@@ -27,7 +27,7 @@ export function checkNodeName(certificate: X509Certificate | undefined, id: Node
   return named.length === 0 ? `of no node: it lacks the name URI:${nodeName(id)}` : `that of node ${named.join(", ")}`;
 }
 
-/** Whether the other side has shown the certificate of a node, whichever. */
+/** Whether the other side has shown the certificate of any node. */
 export function isNodeCertificate(socket: TLSSocket): boolean {
   return namedNodes(socket.getPeerX509Certificate()?.subjectAltName).length > 0;
 }
@@ -38,7 +38,7 @@ export function verifyNodeId(socket: TLSSocket, id: NodeId): string | undefined 
   return problem === undefined ? undefined : `says it is node ${id}, and its certificate is ${problem}`;
 }
 
-/** For a client: the other side has to be a node, or the host that was asked for. */
+/** Verifies a server's certificate: it has to name a node, or the host that was asked for. */
 export function checkNodeIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   if (namedNodes(certificate.subjectaltname).length > 0) return undefined;
   return checkServerIdentity(host, certificate);

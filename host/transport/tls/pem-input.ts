@@ -8,7 +8,7 @@ import { expectPath } from "../secrets.js";
 export type PemInput = string | Uint8Array | readonly (string | Uint8Array)[];
 
 const HINT = "give the name of a file, or PEM, which begins with -----BEGIN";
-/** Environment files often spell it as a backslash and an n, and a template literal indents the next line. */
+/** A line break in PEM. Environment files often spell it as a backslash and an n, and template literals indent. */
 const LINE_BREAK = /(?:\r\n?|\n|(?:\\r)?\\n)[ \t]*/g;
 
 export function isPem(text: string): boolean {

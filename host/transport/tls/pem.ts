@@ -4,7 +4,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { TransportError } from "../../traits/transport.js";
 
 const CERTIFICATE = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----.*?-----END \1-----/gs;
-/** In the two forms of keys that have a passphrase. */
+/** Matches both PEM forms of a key that has a passphrase. */
 const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
 
 /** All certificates of a text, in their order. Unreadable blocks are skipped, as OpenSSL does. */

@@ -23,8 +23,8 @@ export function verifyPeer(socket: TLSSocket): string | undefined {
 }
 
 /**
- * `authorized` alone does not tell: Node also sets it when a session of TLS 1.3 is resumed that never had a
- * certificate, or one that has expired since. A client that connected twice would be trusted.
+ * Why a peer is not trusted, or "". `authorized` alone does not tell: Node also sets it for a resumed TLS 1.3 session
+ * that never had a certificate, or whose certificate has expired since.
  */
 function reasonFor(socket: TLSSocket): string {
   const certificate = socket.getPeerX509Certificate();

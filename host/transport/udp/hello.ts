@@ -25,11 +25,11 @@ import {
 } from "./rpc-format.js";
 import type { HelloMachine, MachineNames, PeerStanding } from "./udp-options.js";
 
-/** METALRAFT_STORE_NAME of the firmware. */
+/** The machine name of the key-value store: METALRAFT_STORE_NAME in the firmware. */
 const STORE_NAME = "kv";
 const ORIGIN_BYTES = 4;
 const DIGEST_BYTES = 32;
-/** The shortest hello. */
+/** The length of the shortest hello. */
 const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
 const HelloAt = {
   CLOCK: HELLO_BYTES + 1,
@@ -37,9 +37,9 @@ const HelloAt = {
   NEXT: HELLO_BYTES + 17,
   FILES: HELLO_BYTES + 49,
 } as const;
-/** Far more than a board's members: the oldest peer gives way, and is asked for its hello again. */
+/** The number of peers remembered. Beyond it, the oldest is dropped, and later asked for its hello again. */
 const MAX_PEERS = 64;
-/** The firmware has these six too, with their reasons. */
+/** Counts of messages that time the hellos. firmware/node/hello.c has the same six, with their reasons. */
 const LEGACY_AFTER = 4;
 const LEGACY_AFTER_IF_FINAL = 16;
 const LEGACY_HELLO_INTERVAL = 64;
@@ -59,7 +59,7 @@ export interface HellosOptions {
   readonly id: NodeId;
   readonly cluster: bigint;
   readonly machine: string | HelloMachine | undefined;
-  /** Without it, only machines are compared. */
+  /** The options of the cluster's identity. Without them, hellos compare only machines. */
   readonly identity: BoardIdentityOptions | undefined;
   readonly send: (to: NodeId, message: Uint8Array) => void;
   readonly onRefused: (peer: NodeId | undefined, reason: string) => void;
@@ -125,7 +125,7 @@ export class Hellos {
     await this.#identity?.stop();
   }
 
-  /** {@link BoardIdentity.commandHold} */
+  /** A promise that commands wait for while this node leads and its identity is not final and durable. */
   get commandHold(): Promise<void> | undefined {
     return this.#identity?.commandHold;
   }
@@ -250,7 +250,7 @@ export class Hellos {
     return digest;
   }
 
-  /** Whether both give the log one meaning. A peer before its switch needs a log that has that switch, or a snapshot. */
+  /** Whether a peer runs a compatible machine. A peer before its switch needs a log with that switch, or a snapshot. */
   #sharesMachine(hello: Hello): boolean {
     const { name, next } = this.#names;
     if (hello.machine === this.#digestOf(name) || hello.machine === this.#digestOf(next ?? name)) return true;
@@ -268,7 +268,7 @@ export class Hellos {
     return peer;
   }
 
-  /** Whether a peer belongs here. Reports why not. */
+  /** Whether a peer's hello fits this node's machine and cluster. If not, it reports why. */
   #matches(id: NodeId, hello: Hello): boolean {
     const sharesMachine = this.#sharesMachine(hello);
     const own = this.#identity?.current ?? 0;

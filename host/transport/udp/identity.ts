@@ -19,9 +19,9 @@ const CHECK_MS = 50;
 
 /** The identity on a node's disk. */
 export interface BoardIdentityStore {
-  /** The last one that became durable; 0 at first. */
+  /** The last identity that became durable; 0 at first. */
   readonly boardIdentity: number;
-  /** Durable when it resolves. It is called a few times in a node's life, and never twice at once. */
+  /** Stores the identity, and resolves when it is durable. It is called rarely, and never twice at once. */
   keepBoardIdentity(identity: number): Promise<void>;
 }
 
@@ -58,7 +58,7 @@ export interface PeerIdentity {
 
 /** The transport's side of a {@link BoardIdentity}. */
 interface Peers {
-  /** Undefined if the peer is not known, or is refused. */
+  /** A peer's identity; undefined if the peer is not known, or is refused. */
   peer(id: NodeId): PeerIdentity | undefined;
   onError(message: string): void;
 }
@@ -130,7 +130,7 @@ export class BoardIdentity {
     return this.#write;
   }
 
-  /** Pending while this node leads and its identity is not final and durable; otherwise undefined. */
+  /** A promise that commands wait for while this node leads and its identity is not final and durable. */
   get commandHold(): Promise<void> | undefined {
     if (this.#hold === undefined && this.#holdsCommands()) {
       let release: () => void = () => undefined;
@@ -160,7 +160,10 @@ export class BoardIdentity {
     return peer.identity === own && (isFinal(own) || peer.term === this.#node().status.term);
   }
 
-  /** Whether a message counts. "outdated": not by this hello of its sender. "wait": not until the leader's identity is durable here. */
+  /**
+   * Whether to accept a peer's message. "outdated": its last hello does not allow that. "wait": not until the leader's
+   * identity is durable here.
+   */
   admit(peer: PeerIdentity, message: Uint8Array): "admitted" | "outdated" | "wait" {
     const own = this.current;
     const kind = messageKindOf(message);
@@ -182,7 +185,10 @@ export class BoardIdentity {
     return !isFromLeader || this.current === this.#store.boardIdentity ? "admitted" : "wait";
   }
 
-  /** False for an empty log beside a member with a final identity: this node could win only with the votes of other erased members. */
+  /**
+   * Whether this node may start an election. Not with an empty log beside a member with a final identity: it could win
+   * only with the votes of other erased members.
+   */
   mayCampaign(): boolean {
     return this.#node().status.lastIndex !== 0 || !this.#members().some((peer) => isFinal(peer?.identity ?? NONE));
   }
@@ -204,7 +210,7 @@ export class BoardIdentity {
     return ((stored ^ this.#identity) & VALUE_BITS) === 0;
   }
 
-  /** A node without peers sends and receives nothing, so a timer advances its identity too. */
+  /** Advances and saves the identity on a timer, because a node without peers sends and receives nothing. */
   #poll(): void {
     this.#advance();
     this.#save();
@@ -260,7 +266,7 @@ export class BoardIdentity {
     this.#save();
   }
 
-  /** The timer repeats a write that has failed. */
+  /** Writes the identity to the store if it has changed. The timer repeats a write that has failed. */
   #save(): void {
     const store = this.#store;
     const identity = this.#identity;

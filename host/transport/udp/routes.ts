@@ -55,7 +55,7 @@ export class Routes {
     this.#routes.delete(peer);
   }
 
-  /** Where a peer was found; undefined if it has not moved. */
+  /** The new endpoint at which a peer was found; undefined if it has not moved. */
   found(peer: NodeId): Endpoint | undefined {
     return this.#routes.get(peer)?.found;
   }
@@ -71,7 +71,7 @@ export class Routes {
     this.#options.challenge(to, "broadcast");
   }
 
-  /** An authentic datagram has come from `source`, while this node sends to `known`. */
+  /** Records that an authentic datagram has come from `source`, while this node sends to `known`. */
   heard(from: NodeId, source: Endpoint, known: Endpoint | undefined, isAgreement: boolean): void {
     const route = this.#routes.get(from);
     if (route === undefined) return;

@@ -28,7 +28,7 @@ export interface RpcClientOptions {
   readonly cluster: bigint;
   /** Sends a datagram's message, or drops it. */
   readonly send: (to: number, message: Uint8Array) => void;
-  /** Higher than in all earlier runs of this node, as far as the host can tell. */
+  /** This run's number: higher than in all earlier runs of this node, as far as the host can tell. */
   readonly incarnation: number;
 }
 
@@ -52,7 +52,7 @@ export type RequestOutcome =
 interface InFlight {
   readonly options: RequestOptions;
   readonly settle: (outcome: RequestOutcome) => void;
-  /** -1 while it waits for one. */
+  /** The lane on which the request is sent; -1 while it waits for one. */
   lane: number;
   incarnation: number;
   number: number;
@@ -82,7 +82,7 @@ export class RpcClient {
     this.#options.send(to, message);
   }
 
-  /** Never rejects. */
+  /** Sends a request to a board, and repeats it until the response or the timeout. Never rejects. */
   request(options: RequestOptions): Promise<RequestOutcome> {
     const others = [...this.#requests].filter(({ options: { to } }) => to === options.to).length;
     if (others >= RPC_LANES + MAX_WAITING) return Promise.resolve({ kind: "busy" });
@@ -123,7 +123,7 @@ export class RpcClient {
     }
   }
 
-  /** Another leader is known: requests to earlier ones do not wait much longer. */
+  /** Call this when another leader is known, so that requests to earlier ones do not wait much longer. */
   leaderChanged(term: number): void {
     for (const request of this.#requests) {
       if (request.options.term === 0 || request.options.term >= term) continue;

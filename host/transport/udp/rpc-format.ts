@@ -5,12 +5,12 @@
 
 import { Header } from "../../core/abi.js";
 
-/** The bytes "MQ" instead of a message's "MR". */
+/** The magic number of requests and responses: the bytes "MQ" instead of a Raft message's "MR". */
 const MAGIC = 0x514d;
 const VERSION = 1;
-/** Added to a request's kind in its response. */
+/** The bit that is added to a request's kind in its response. */
 const RESPONSE = 0x80;
-/** Offsets after the header. */
+/** The offsets of the fields that follow the message header. */
 const At = { INCARNATION: 40, LANE: 48, NUMBER: 52, STATUS: 56, CODE: 60, INDEX: 64, LEADER: 72 } as const;
 
 export const REQUEST_HEAD_BYTES = 56;
@@ -21,13 +21,13 @@ export const RPC_LANES = 4;
 export const RpcKind = {
   /** A board's status, whatever its role. The response's payload is JSON. */
   STATUS: 1,
-  /** Payload: the command. The response's is the machine's result. */
+  /** Proposes the command in the payload. The response's payload is the machine's result. */
   PROPOSE: 2,
   /** Payload: the u64 index of the configuration that is replaced, and the new one in wire form. */
   RECONFIGURE: 3,
   /** Payload: the u32 id of the next leader, 0 for the most suitable one. */
   TRANSFER: 4,
-  /** hello.ts has both payloads. */
+  /** An exchange of hellos. hello.ts describes the payloads of both sides. */
   HELLO: 5,
   /** Asks a node for its id. It is never sealed. */
   DISCOVER: 6,
@@ -38,12 +38,12 @@ export const RpcKind = {
 } as const;
 export type RpcKind = (typeof RpcKind)[keyof typeof RpcKind];
 
-/** After the address in a JOIN: the requester stays a learner. Releases before 0.4.0 refuse such an address. */
+/** The suffix of the address in a JOIN if the requester stays a learner. Releases before 0.4.0 refuse it. */
 export const LEARNER_SUFFIX = ",learner";
 
 /** Statuses of a response besides the core's status codes. */
 export const RpcStatus = {
-  /** It may or may not have been done. */
+  /** The request may or may not have been carried out. */
   UNKNOWN: 1,
   /** Nothing was done: the leader knows a later incarnation of the requester, which is in the response's index. */
   OLD_INCARNATION: 2,
@@ -56,7 +56,7 @@ export interface RpcRequest {
   readonly to: number;
   /** The term in which the receiver leads; 0 if that does not matter. In a response or a hello, the sender's term. */
   readonly term: number;
-  /** Higher each time the requester starts. */
+  /** A number that is higher each time the requester starts. */
   readonly incarnation: number;
   readonly lane: number;
   /** Number of the request on its lane; rises. */
@@ -71,7 +71,7 @@ export interface RpcResponse extends RpcRequest {
   readonly code: number;
   /** The index of a command or configuration. */
   readonly index: number;
-  /** 0 if unknown. */
+  /** The leader's id; 0 if unknown. */
   readonly leader: number;
 }
 

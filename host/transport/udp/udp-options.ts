@@ -44,7 +44,7 @@ export interface HelloMachine {
   onTimes(peer: NodeId, times: HelloTimes): void;
   /** Whether a message of the core must not go out. */
   withholds?(message: Uint8Array): boolean;
-  /** Only with a key. */
+  /** The hello's part about machine files, for deployments. It exists only in a cluster with a key. */
   readonly files?: HelloFiles | undefined;
 }
 
@@ -60,23 +60,23 @@ export interface UdpTransportOptions {
   readonly port: number;
   /** The longest message sent or taken, in bytes. Set it to the core's message size. Default: what a datagram holds. */
   readonly maxMessageBytes?: number;
-  /** Bytes that may wait for the network: more says only what the peers no longer want to know. Default 1 MiB. */
+  /** The maximum bytes that may wait for the network. More would be outdated on arrival. Default 1 MiB. */
   readonly maxQueueBytes?: number;
-  /** ms between two notices of one kind about one peer, so that a flood does not become one of the log. 0 for all. */
+  /** The minimum ms between two notices of one kind about one peer, to keep the log short. 0 reports all. */
   readonly noticeIntervalMs?: number;
   /** ms before a name that could not be found is looked up again. Default 2000. */
   readonly lookupIntervalMs?: number;
   /** Keys with which datagrams are encrypted and authenticated: all members have them. Without them, nothing is. */
   readonly keys?: KeySource | undefined;
-  /** With keys: speak without them to members that have none yet, and listen to them. False unless stated. */
+  /** With `keys`: whether to exchange unencrypted datagrams with members that have no key yet. Default false. */
   readonly unsealedToo?: boolean | undefined;
-  /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
+  /** The name of the boards' own machine. Only peers with the same one are admitted. Default: the key-value store. */
   readonly machine?: string | undefined;
-  /** In place of `machine`, for one that has a time, and may switch to a next machine while the node runs. */
+  /** Replaces `machine` for a `.wasm` machine, which has a clock, and may switch to another while the node runs. */
   readonly wasmMachine?: HelloMachine | undefined;
   /** Keeps the identity of the cluster, and refuses peers that were bootstrapped apart. Without it, the node keeps none. */
   readonly identity?: BoardIdentityOptions | undefined;
-  /** Hears what an operator should know. May be called from inside `send` and must not throw. */
+  /** Receives the notices for an operator. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;
 }
 

@@ -49,14 +49,14 @@ interface Peer {
 
 /** ms after which a name that was found is looked up again. */
 const REFRESH_MS = 30_000;
-/** Only a few nodes send to one that is being added; more are strays. */
+/** The number of unknown senders whose addresses are remembered. Only a few nodes send to one that is being added. */
 const MAX_UNKNOWN_SENDERS = 16;
-/** The system's default holds about 200 datagrams of 1 KiB. This has room for a burst of the whole cluster while this
- * process is busy. */
+/** The socket's receive buffer: room for a burst of the whole cluster. The default holds about 200 datagrams. */
 const RECEIVE_BUFFER_BYTES = 1 << 20;
 
 /**
- * A node's transport over UDP, for clusters with boards. Without the option `identity`, it admits members of another founding.
+ * A node's transport over UDP, for clusters with boards. Without the option `identity`, it admits members that were
+ * bootstrapped apart.
  * @example
  * const identity = { node: () => node, store: new BoardIdentityFile("data/4") };
  * const transport = new UdpTransport({ cluster: 1n, id: 4, host: "127.0.0.1", port: 7400, identity });
@@ -76,7 +76,7 @@ export class UdpTransport implements Transport {
     onMoved: (peer, { ip, port }) =>
       this.#gate.tell("connected", `node ${peer} is found at ${formatAddress(ip, port)}`, peer),
   });
-  /** This node, until it is known to be a member. */
+  /** Returns this node while it is joining; undefined once it is known to be a member. */
   #joiner: (() => BoardIdentityNode) | undefined;
   /** The addresses of senders that are no peers, newest last; while this node joins, those of all senders. */
   readonly #unknownSenders = new Map<NodeId, Endpoint>();
@@ -120,7 +120,7 @@ export class UdpTransport implements Transport {
     return this.#options.maxMessageBytes;
   }
 
-  /** A new cluster takes no commands until its identity is final. */
+  /** A promise that commands wait for: a new cluster takes none until its identity is final. */
   get commandHold(): Promise<void> | undefined {
     return this.#hellos.commandHold;
   }
@@ -190,8 +190,10 @@ export class UdpTransport implements Transport {
     this.#hellos.start();
   }
 
-  /** An address that cannot be parsed is not an error here, because it may come from the replicated log. A notice
-   * reports it, and the peer stays out of reach until it has another. This node's own id is ignored. */
+  /**
+   * Adds a peer, or changes its address. An address that cannot be parsed is no error, because it may come from the
+   * log: a notice reports it, and the peer stays unreachable until it has another. This node's own id is ignored.
+   */
   addPeer(peer: NodeId, address: string): void {
     if (peer === this.#options.id || this.#stopped !== undefined || this.#peers.get(peer)?.text === address) return;
     this.#peers.delete(peer);
@@ -245,7 +247,7 @@ export class UdpTransport implements Transport {
     return this.#unknownSenders.get(id) ?? this.#routes.found(id) ?? configured;
   }
 
-  /** A network may refuse broadcasts, and that says nothing about the peer. */
+  /** Sends a peer a request for a session. A refused broadcast is ignored, because it says nothing about the peer. */
   #challenge(peer: NodeId, at: Endpoint | "broadcast"): void {
     const known = this.#endpointOf(peer);
     if (this.#sealer === undefined) return;
@@ -372,8 +374,10 @@ export class UdpTransport implements Transport {
     return undefined;
   }
 
-  /** A sender that was never added gets its responses at the address it sent from: a node that is being added knows
-   * nobody yet, and the configurations from before its addition may be years old. */
+  /**
+   * Remembers the address of a sender that was never added, so that it gets responses: a node that is being added knows
+   * nobody yet, and the configurations from before its addition may be years old.
+   */
   #remember(sender: NodeId, { address, port }: RemoteInfo): void {
     const node = this.#joiner?.();
     if (node?.status.running === true && node.members().some(({ id }) => id === this.#options.id)) {

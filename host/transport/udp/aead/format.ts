@@ -129,7 +129,7 @@ export function messageHead(datagram: Uint8Array): { readonly session: number; r
   return { session: view.getUint32(8, true), number: Number(view.getBigUint64(12, true)) };
 }
 
-/** The message in bytes of its own; undefined if it is forged or damaged. */
+/** Decrypts a datagram's message into a new buffer; undefined if it is forged or damaged. */
 export function openMessage(key: Uint8Array, datagram: Uint8Array): Uint8Array | undefined {
   const end = datagram.length - TAG_BYTES;
   const decipher = createDecipheriv(CIPHER, key, nonceOf(datagram), { authTagLength: TAG_BYTES });

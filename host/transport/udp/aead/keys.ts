@@ -12,19 +12,19 @@ import { TransportError } from "../../../traits/transport.js";
 import { expectPath } from "../../secrets.js";
 
 export interface ClusterKey {
-  /** By which others know which key is meant: it says nothing about it. */
+  /** The id by which a handshake names the key. It reveals nothing about the key. */
   readonly id: number;
   readonly bytes: Uint8Array;
 }
 
 /** A source of keys: {@link KeyFile}, or one without a file. */
 export interface KeySource {
-  /** At least one. The same array for as long as nothing changes. */
+  /** The current keys, at least one. The array stays the same for as long as the keys do. */
   readonly current: readonly ClusterKey[];
 }
 
 const KEY = /^[0-9a-f]{64}$/i;
-/** The old one and the new one. */
+/** The maximum number of keys: the old one and the new one, during a rotation. */
 const MAX_KEYS = 2;
 const LOOK_INTERVAL_MS = 1000;
 

@@ -5,14 +5,14 @@
 
 const WORDS = 8;
 const BITS = 32 * WORDS;
-/** Numbers that may be late by so much: a word is lost at the edge. */
+/** How far a sequence number may lag behind the newest. One word of the bitmap is lost at the edge. */
 export const REPLAY_WINDOW = BITS - 32;
 
 export class ReplayWindow {
   readonly #seen = new Uint32Array(WORDS);
   #newest = 0;
 
-  /** Whether it can be new; nothing is noted, as it may be forged. */
+  /** Whether a sequence number may be new. It is not recorded, because the datagram may be forged. */
   mayBeNew(number: number): boolean {
     if (number > this.#newest) return true;
     return number > 0 && number + REPLAY_WINDOW > this.#newest && (this.#wordOf(number) & bitOf(number)) === 0;

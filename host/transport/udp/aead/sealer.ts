@@ -38,40 +38,40 @@ export type Opened =
       readonly message: Uint8Array;
       readonly reply: Uint8Array | undefined;
     }
-  /** To be sent back the way it came, if there is one. */
+  /** A handshake. Its `reply`, if there is one, goes back to where the datagram came from. */
   | {
       readonly kind: "handshake";
       readonly reply: Uint8Array | undefined;
-      /** The sender, unless the datagram may have come before. */
+      /** The sender; omitted if the datagram may be a replay. */
       readonly from?: NodeId;
-      /** Whether it responds to a challenge that this node has just sent. */
+      /** Whether the datagram responds to a challenge that this node has just sent. */
       readonly isAgreement?: boolean;
     }
-  /** Of a session that this node has forgotten, or never had: a new one may be requested from its source. */
+  /** A message of a session that this node does not know. A new session may be requested from its source. */
   | { readonly kind: "unknown" }
   | { readonly kind: "refused"; readonly reason: string };
 
 interface Session {
   readonly id: number;
   readonly peer: NodeId;
-  /** The key it was agreed under. */
+  /** The cluster key under which the session was agreed. */
   readonly under: ClusterKey;
   readonly sendsWith: Uint8Array;
   readonly receivesWith: Uint8Array;
   readonly received: ReplayWindow;
   sent: number;
-  /** A message has come over it, or the other side agreed to it: it is there now. */
+  /** Whether the peer is known to be live in this session: it sent a message over it, or agreed to it. */
   proven: boolean;
 }
 
 interface Peer {
-  /** Newest last. */
+  /** The sessions with the peer, newest last. */
   readonly sessions: Session[];
-  /** The one over which messages leave. */
+  /** The session over which messages are sent. */
   current: Session | undefined;
-  /** This node's open request: since when, and when it was last sent. */
+  /** This node's pending request for a session: since when, and when it was last sent. */
   request: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
-  /** Requests since there was a response: the keys are tried in rotation. */
+  /** The requests for a session since the last response. The keys are tried in rotation. */
   attempts: number;
   /** The last agreement: a repeated request gets the same response. */
   agreed: { readonly challenge: Uint8Array; readonly reply: Uint8Array } | undefined;
@@ -82,7 +82,7 @@ interface Peer {
 const REQUEST_INTERVAL_MS = 100;
 /** ms for which a request stays the same, so that a slow response still fits it. Then the next key is tried. */
 const REQUEST_LIFETIME_MS = 1000;
-/** One in use, one that replaces it, and one that both sides began at once. */
+/** The sessions kept per peer: one in use, one that replaces it, and one that both sides began at once. */
 const MAX_SESSIONS = 3;
 const NOTHING = new Uint8Array(0);
 const IGNORED: Opened = { kind: "handshake", reply: undefined };
@@ -100,7 +100,7 @@ export class Sealer {
     this.#keys = options.keys.current;
   }
 
-  /** The datagram to send to a peer: the message, or a request for a session. Undefined while that is open. */
+  /** The datagram for a peer: the encrypted message, or a request for a session. Undefined while one is pending. */
   seal(to: NodeId, message: Uint8Array): Uint8Array | undefined {
     this.#lookForKeys();
     const peer = this.#peerOf(to);
@@ -109,7 +109,7 @@ export class Sealer {
     return this.requestSession(to);
   }
 
-  /** Whether messages to a peer leave sealed at once. */
+  /** Whether there is a session with a peer, so that messages to it can be encrypted at once. */
   hasSession(peer: NodeId): boolean {
     return this.#peers.get(peer)?.current !== undefined;
   }
@@ -170,7 +170,7 @@ export class Sealer {
       : { kind: "message", from: session.peer, message, reply };
   }
 
-  /** A peer requests a session. */
+  /** Responds to a peer's request for a session. */
   #agree({ challenge, key, sender }: Handshake): Opened {
     const { cluster, id } = this.#options;
     const peer = this.#peerOf(sender);
@@ -188,7 +188,7 @@ export class Sealer {
     return { kind: "handshake", reply };
   }
 
-  /** A peer agrees to this node's request. */
+  /** Handles a peer's agreement to this node's request for a session. */
   #agreed(handshake: Handshake): Opened {
     const { challenge, key, sender } = handshake;
     const peer = this.#peerOf(sender);
@@ -207,8 +207,8 @@ export class Sealer {
   }
 
   /**
-   * Messages leave over this session from now on.
-   * @returns the one that waited, sealed
+   * Makes a session the one over which messages are sent.
+   * @returns the message that waited for it, encrypted
    */
   #begin(peer: Peer, session: Session): Uint8Array | undefined {
     session.proven = true;
@@ -233,7 +233,7 @@ export class Sealer {
     if (peer.current === session) peer.current = undefined;
   }
 
-  /** Sessions end when their key is removed. */
+  /** Checks for changed keys, and ends the sessions whose key was removed. */
   #lookForKeys(): void {
     const { current } = this.#options.keys;
     if (current === this.#keys) return;
