@@ -6,7 +6,7 @@
 import type { TimeSlicer } from "../base/time-slicer.js";
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../traits/machine.js";
 
-/** More bytes of commands do not wait: then the machine has no time for other work until it has caught up. */
+/** The limit for waiting commands, in bytes. Beyond it, the machine catches up without pausing for other work. */
 const MAX_WAITING_BYTES = 64 << 20;
 
 export interface ApplierOptions<Result> {
@@ -14,12 +14,12 @@ export interface ApplierOptions<Result> {
   readonly slicer: TimeSlicer;
   /** Whether the node runs. */
   readonly running: () => boolean;
-  /** The machine is about to get this command. */
+  /** Called just before the machine gets the command at this position. */
   readonly onApplying?: (position: EntryPosition) => void;
   readonly onApplied: (position: EntryPosition, result: Result) => void;
-  /** Nothing waits any more. */
+  /** Called when no command or read waits any more. */
   readonly onCaughtUp: () => void;
-  /** The machine threw an error in a later tick. */
+  /** Called when the machine throws an error in a later tick. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -29,9 +29,9 @@ type Waiting =
 
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>;
-  /** The command that is not complete. */
+  /** The position of the command that the machine has begun and not completed. */
   #current: EntryPosition | undefined;
-  /** In the order in which the core emitted it, from `#next` on. */
+  /** The commands and reads that wait, from `#next` on, in the order in which the core emitted them. */
   #waiting: Waiting[] = [];
   #next = 0;
   #waitingBytes = 0;
@@ -89,7 +89,7 @@ export class Applier<Result> {
     else run();
   }
 
-  /** A snapshot is about to replace the state, with all these commands in it. */
+  /** Drops the waiting commands, because a snapshot that contains them is about to replace the state. */
   replaced(): void {
     const waiting = this.#waiting.slice(this.#next);
     this.#covered = 0;
@@ -99,8 +99,8 @@ export class Applier<Result> {
   }
 
   /**
-   * The machine gives up its state for a snapshot. Reads and later commands wait until {@link resume}.
-   * @param index that of the snapshot
+   * Suspends applying, while the machine has no state. Reads and later commands wait until {@link resume}.
+   * @param index the index of the snapshot that is being loaded
    * @param applied the last entry that the core counts as applied; below `index`
    */
   suspend(index: number, applied: number): void {
@@ -112,12 +112,12 @@ export class Applier<Result> {
     this.#waiting = reads;
   }
 
-  /** The core restarts, and emits the commands up to this index again. The machine has them. */
+  /** Skips the commands up to this index, which a restarted core emits again although the machine has them. */
   skip(index: number): void {
     this.#covered = index;
   }
 
-  /** The machine has the state of the snapshot. */
+  /** Resumes applying, once the machine has the state of the snapshot. */
   resume(): void {
     this.#vacatedAt = undefined;
     if (!this.#continues) void this.#continue();
@@ -148,7 +148,7 @@ export class Applier<Result> {
     }
   }
 
-  /** Does some of what is left, for a short time. */
+  /** Applies waiting work for a short time. */
   #step(): void {
     const { machine, onApplied } = this.#options;
     const current = this.#current;

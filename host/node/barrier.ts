@@ -31,7 +31,7 @@ export class Barrier {
     this.#held.push({ sequence, to, bytes: bytes.slice() });
   }
 
-  /** The write with this sequence number appended entries; the last one is (index, term). */
+  /** Records that the write with this sequence number appended entries, of which the last is (index, term). */
   appended(sequence: number, index: number, term: number): void {
     this.#marks.push({ sequence, index, term });
   }
@@ -44,7 +44,7 @@ export class Barrier {
     }
   }
 
-  /** The storage was closed: its sequence numbers begin again, and held messages are dropped. */
+  /** Drops all held messages and marks. Call it when the storage was closed: its sequence numbers begin again. */
   clear(): void {
     this.#held.length = 0;
     this.#marks.length = 0;

@@ -113,7 +113,7 @@ function checkSnapshots({ snapshot, snapshots }: Pick<RaftNodeOptions<unknown>, 
   }
 }
 
-/** A mistyped field would be ignored otherwise. */
+/** Refuses unknown fields, so that a mistyped one is not silently ignored. */
 function expectFields(what: string, value: object, fields: readonly string[]): void {
   const other = Object.keys(value).find((name) => !fields.includes(name));
   if (other !== undefined) throw new TypeError(`${what} has no field ${other}: there are ${fields.join(", ")}`);

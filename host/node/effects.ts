@@ -15,8 +15,8 @@ import type { Reads } from "./reads/reads.js";
 import type { Snapshots } from "./snapshot/snapshots.js";
 
 /**
- * The number of entries that are read from storage at a time for the state machine, after a restart or a long delay. A tick of the event loop may
- * have time for only a few of them, and the rest is read again in the next one.
+ * Decides how many entries to read from storage at a time for the state machine, after a restart or a long delay. A
+ * tick may have time for only a few of them, and the rest is read again in the next one.
  */
 class ReadAhead {
   #last = 0;
@@ -43,23 +43,23 @@ export interface EffectTargets<Result> extends NodeTicks {
   readonly disk: Pick<DiskMonitor, "isSilent">;
   readonly applier: Applier<Result>;
   readonly reads: () => Reads;
-  /** See `HistoryMonitor.matchesLeader`. */
+  /** Whether the leader's log is known to contain all entries that are committed here. */
   readonly matchesLeader: () => boolean;
   readonly snapshots: () => Snapshots;
-  /** The node follows another leader; 0 for none. */
+  /** Called when the node follows another leader; 0 for none. */
   readonly leaderChanged: (leader: NodeId, term: number) => void;
   readonly configurationChanged: () => void;
-  /** Leader: a follower lost what it had acknowledged, up to this index. */
+  /** Called on the leader when a follower has lost entries that it had acknowledged, up to this index. */
   readonly followerRegressed: (follower: NodeId, index: number) => void;
-  /** See `Transport.send`. */
+  /** Whether a message may wait for those of the next tick: see `Transport.send`. */
   readonly mayWait: (message: Uint8Array) => boolean;
   /** The entry that the core applies next. */
   readonly next: () => number;
-  /** See `QueuesWork.backlog`. */
+  /** While the state machine's queue is full: a promise that resolves when it has room. */
   readonly backlog: () => Promise<void> | undefined;
-  /** An entry was applied. */
+  /** Called when an entry was applied. */
   readonly applied: () => void;
-  /** An effect failed with this error, and the core is about to stop. */
+  /** Called when an effect has failed with this error, and the core is about to stop. */
   readonly failed: (cause: unknown) => void;
 }
 

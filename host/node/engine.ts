@@ -69,7 +69,7 @@ const MAX_REPAIRS = 8;
 
 interface Opened extends FoundSnapshot<PreparedSnapshot> {
   readonly recovered: Recovered;
-  /** When the storage was open, in ms. */
+  /** The time at which the storage had been opened, in ms. */
   readonly opened: number;
 }
 
@@ -107,7 +107,7 @@ export class Engine<Result> implements NodeContext {
   readonly #batching: ProposalBatching;
   #resolveStopped: () => void = () => undefined;
   #stage: Stage = "new";
-  /** Why the start in progress must not be completed. */
+  /** The reason why the start in progress was cancelled. */
   #calledOff: Error | undefined;
   /** When the latest tick began, in ms. */
   #tickBegan = 0;
@@ -276,8 +276,8 @@ export class Engine<Result> implements NodeContext {
   }
 
   /**
-   * The core cannot go on without lost entries. The node leaves Raft, repairs its disk as at a start, and restores the core from it. The
-   * state machine keeps its state, unless the repair brings a later snapshot.
+   * Restarts the core, because it cannot go on without lost entries. The node leaves Raft, repairs its disk as at a
+   * start, and restores the core from it. The state machine keeps its state, unless the repair brings a later snapshot.
    * @returns false if the machine or a snapshot is busy: try again later
    */
   #restart(cause: DamageError): boolean {
@@ -383,9 +383,9 @@ export class Engine<Result> implements NodeContext {
   }
 
   /**
-   * A node waits before it stands for election, because it may have acknowledged a leader in its previous incarnation.
-   * That ended before its storage was open, so a long recovery counts. If there are other members, one of them may
-   * lead, and will say so soon.
+   * Starts the core. A node waits before it campaigns, because its previous incarnation may have acknowledged a leader.
+   * That incarnation ended before the storage was open, so a long recovery counts. If there are other members, one of
+   * them may lead, and will say so soon.
    */
   #startCore(opened: number): void {
     const { core } = this;
@@ -394,7 +394,7 @@ export class Engine<Result> implements NodeContext {
     if (isAlone) core.timer(this.now(), TimerKind.ELECTION);
   }
 
-  /** Called after each step of the start. */
+  /** Throws if the start was cancelled. Called after each step of the start. */
   #expectWanted(): void {
     if (this.#calledOff !== undefined) throw this.#calledOff;
   }
@@ -463,7 +463,7 @@ export class Engine<Result> implements NodeContext {
     if (conflict !== undefined) this.fail(`node ${this.id} stopped: ${conflict}`, undefined);
   }
 
-  /** @param isAboutEntries whether it can only have to do with entries that are in flight */
+  /** @param isAboutEntries whether the input concerns only entries that are in flight */
   input(take: () => number, isAboutEntries = false): number | undefined {
     if (!this.running) return undefined;
     this.reads.disturb();
@@ -596,7 +596,7 @@ export class Engine<Result> implements NodeContext {
     return settleOwner(storage.owner, own, isNew);
   }
 
-  /** From the first change on, the log says who the members are. */
+  /** Checks that this node is among the initial members. From the first change on, the log names the members. */
   #checkInitialMember(members: readonly NodeId[]): void {
     if (members.includes(this.id)) return;
     throw new RangeError(
@@ -645,8 +645,10 @@ export class Engine<Result> implements NodeContext {
     });
   }
 
-  /** An assertion of the core failed, which is a bug, or one of the node's parts threw an error into the core. The arena
-   * can no longer be trusted; what is on disk can. */
+  /**
+   * Stops the node after a failed assertion of the core, which is a bug, or an error that one of the node's parts threw
+   * into the core. The arena can no longer be trusted; the disk can.
+   */
   #trapped(error: unknown): void {
     const isAssertion = error instanceof WebAssembly.RuntimeError;
     const what = isAssertion

@@ -43,7 +43,7 @@ export class TooLargeError extends RaftError {
     readonly length: number,
     /** The longest allowed command, in bytes. */
     readonly limit: number,
-    /** Whose limit that is. */
+    /** Whether the limit is that of the capacity plan or of the transport. */
     from: "plan" | "transport" = "plan",
   ) {
     const hint =
@@ -176,7 +176,7 @@ export class StoppedError extends RaftError {
   override readonly name = "StoppedError";
   constructor(
     message = "the node is not running",
-    /** False if it stopped while the request was in progress. */
+    /** False if the node stopped while the request was in progress. */
     readonly definite = true,
   ) {
     super(message);

@@ -12,7 +12,7 @@ import { StoppedNode, type WrittenConfiguration } from "./stopped-node.js";
 
 export interface BootstrapState {
   readonly info: SnapshotInfo;
-  /** The image, in pieces that are good until the next one. */
+  /** The snapshot's image, in pieces that are each valid until the next one. */
   pieces(): Iterable<Uint8Array>;
 }
 

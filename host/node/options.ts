@@ -25,13 +25,18 @@ export interface RaftNodeOptions<Result> {
    * `addMember` and `removeMember`. Once the log contains a configuration, that one applies, and the addresses given here are only for
    * members that have none there. */
   readonly members: readonly MemberInfo[];
-  /** The node will be added to a running cluster. It starts without a configuration, and `members` only gives the
-   * addresses of members that it must answer. */
+  /**
+   * Whether the node will be added to a running cluster. It starts without a configuration, and `members` only gives
+   * the addresses of members that it must answer.
+   */
   readonly joins?: boolean;
   /** Refuses to start, as a board does, if the cluster has just its initial members and `members` names a majority of others: those
    * would bootstrap a second cluster. Without this, `members` is checked only until the log or a snapshot has a configuration. */
   readonly strictMembers?: boolean;
-  /** No other node can reach this one. So its start rejects if damage has taken its list of members, and waits for none of them. */
+  /**
+   * Whether no other node can reach this one. If damage has taken its list of members, its start then rejects instead
+   * of waiting for them.
+   */
   readonly standalone?: boolean;
   readonly transport: Transport;
   readonly storage: Storage;
@@ -49,7 +54,7 @@ export interface RaftNodeOptions<Result> {
   readonly comparedState?: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | undefined;
   readonly comparison?: ComparisonPolicy | undefined;
   readonly observer?: Observer;
-  /** Fields that differ from SERVER_CAPACITY. */
+  /** The fields of the core's memory plan that differ from SERVER_CAPACITY. */
   readonly capacity?: Partial<Capacity>;
   /** How long `propose` waits for an outcome, in ms. Default 10,000. */
   readonly proposalTimeout?: number;
@@ -57,21 +62,21 @@ export interface RaftNodeOptions<Result> {
   readonly changeTimeout?: number;
   /** How long `transfer` waits for the next leader, in ms. Default 10,000. */
   readonly transferTimeout?: number;
-  /** Later ticks, alarms and randomness. Default: those of this process. */
+  /** The source of later ticks, alarms and randomness. Default: this process's. */
   readonly runtime?: Runtime;
   /** The core to run. Default: the shipped one. */
   readonly core?: CoreModule;
   /** The core instance that holds the node, next to other nodes. Default: an instance of its own. */
   readonly instance?: CoreInstance;
-  /** The node follows another leader (0: none), or leads itself. */
+  /** Called when the node follows another leader (0: none), or leads itself. */
   readonly onLeader?: (leader: NodeId, term: number) => void;
   /** Wraps each call of `transfer` and `handOver`, so that the leader can finish its own work first. */
   readonly aroundTransfer?: <Value>(transfer: () => Promise<Value>) => Promise<Value>;
-  /** Another configuration took effect, committed or not. */
+  /** Called when another configuration takes effect, committed or not. */
   readonly onConfiguration?: (configuration: ConfigurationInfo) => void;
-  /** Something happened that the node can handle but its operator should know about. Default: a process warning. */
+  /** Called with an event that the node can handle, but its operator should know about. Default: a process warning. */
   readonly onNotice?: (notice: NodeNotice) => void;
-  /** The node cannot continue and has stopped. Without this handler, the error is thrown where nobody can catch it. */
+  /** Called when the node has stopped because it cannot continue. Without it, the error is thrown uncaught. */
   readonly onFailure?: (error: NodeFailedError) => void;
 }
 
@@ -81,9 +86,9 @@ export interface RaftNodeOptions<Result> {
  * that is more.
  */
 export interface SnapshotThresholds {
-  /** Entries applied. Default 100,000. */
+  /** The number of applied entries after which a snapshot is taken. Default 100,000. */
   readonly entries?: number;
-  /** Bytes of entries. Default 64 MiB. */
+  /** The bytes of entries after which a snapshot is taken. Default 64 MiB. */
   readonly bytes?: number;
 }
 
@@ -91,11 +96,11 @@ export interface SnapshotThresholds {
 export interface ComparisonPolicy {
   /** Whether a state of this size is compared after each snapshot and when a member starts, instead of periodically. */
   followsSnapshots(bytes: number): boolean;
-  /** After this many ms without a snapshot, such a state is compared anyway. Default: never. */
+  /** The ms without a snapshot after which a state that follows snapshots is compared anyway. Default: never. */
   maxInterval?(bytes: number): number;
   /** The likely cause of a difference, with a hint. */
   explain(): string;
-  /** If a majority of these members agrees, their state is the right one, whatever the others have. */
+  /** The members to trust: if a majority of them agrees, their state is the right one, whatever the others have. */
   trusted?(): readonly number[];
   /** Names the way in which the state is read at present. Members that differ in it are not compared with each other. */
   method?(): string;
@@ -117,7 +122,7 @@ export interface NodeNotice {
     | "entries-lost"
     /** The members' states differ; see `comparedState`. */
     | "corrupt"
-    /** They no longer do. */
+    /** The members' states agree again, after a "corrupt" notice. */
     | "states-agree"
     /** A snapshot could not be taken, received or removed. The node will try again. */
     | "snapshot-failed"
@@ -129,7 +134,7 @@ export interface NodeNotice {
     | "follower-regressed"
     /** The disk hangs without an error, and the node is silent; or the disk works again. */
     | "disk-hangs"
-    /** A method of the state machine is asynchronous, and the node does not wait for it. Told once for each method. */
+    /** A method of the state machine returned a promise, which the node does not await. Reported once per method. */
     | "machine-returned-promise"
     /** There is a snapshot store, but the state machine has no method `snapshot`, so the log grows forever. */
     | "machine-without-snapshot";

@@ -18,11 +18,11 @@ export interface Owner {
   readonly members: readonly NodeId[];
 }
 
-/** JSON has no numbers of 64 bits. */
+/** An owner as it is stored. The cluster's id is a string, because JSON has no 64-bit numbers. */
 type Noted = Omit<Owner, "cluster"> & { readonly cluster: string };
 
 /**
- * Checks whose log it is, or notes it.
+ * Checks which node a log belongs to, or records that at the first start.
  * @param isNew whether the storage is empty: then the node starts for the first time
  * @returns the members that the cluster began with
  * @throws {StorageError} if the log belongs to another node
@@ -43,7 +43,7 @@ export function ownerIn(note: OwnerNote | undefined): Owner | undefined {
 }
 
 /**
- * Call this before the log is opened, because that may write to it.
+ * Checks that a log belongs to this node. Call it before the log is opened, because that may write to it.
  * @throws {StorageError} if the log belongs to another node, or to another kind of member
  */
 export function expectOwnLog(note: OwnerNote | undefined, own: Omit<Owner, "members">): void {

@@ -5,7 +5,7 @@ import type { CoreNode } from "../core/node.js";
 
 /** A follower's progress, as the leader knows it. */
 export interface Progress {
-  /** Highest index known to be durable there. */
+  /** The highest index known to be durable on the follower. */
   readonly match: number;
   /** Index of the next entry to send. */
   readonly next: number;
@@ -67,7 +67,7 @@ export function quorumSilence(core: CoreNode, now: number): number {
   return Math.max(setSilence(core, now, MemberRole.VOTER), setSilence(core, now, MemberRole.OUTGOING));
 }
 
-/** The same for the members with a role; 0 if none has it. */
+/** On the leader: ms since it had contact with a majority of the members with this role; 0 if none has it. */
 function setSilence(core: CoreNode, now: number, role: number): number {
   const { instance, plan } = core;
   const silences: number[] = [];

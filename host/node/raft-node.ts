@@ -98,10 +98,12 @@ export class RaftNode<Result> {
     return kind === "lease" && !this.isCorrupt && this.#engine.reads.tryLease();
   }
 
-  /** The minimum age of this node's state, in ms: the time since it last heard from a leader or, as a leader, had
+  /**
+   * The minimum age of this node's state, in ms: the time since it last heard from a leader or, as a leader, had
    * contact with a quorum. Infinity before the first contact. Entries committed since then may be missing, and so may
-   * entries that are on their way or wait to be applied. When a leader has just woken this node from a rest, the time
-   * counts from before that rest until the leader's next message. */
+   * entries that are on their way or wait to be applied. When a leader has just woken this node from quiescence, the
+   * time counts from before that until the leader's next message.
+   */
   staleness(): number {
     return stalenessOf(this.#engine.core, this.#engine.now(), this.#engine.hadLeader);
   }
@@ -262,7 +264,7 @@ export class RaftNode<Result> {
   }
 
   /**
-   * See `StateComparison.differedAt`.
+   * The index of the last comparison of states that this node took part in, if it was an outlier there.
    * @internal
    */
   get differedAt(): number | undefined {

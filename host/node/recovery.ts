@@ -21,11 +21,11 @@ export const TERM_LEAP = 1_000_000;
 const PIECE_BYTES = 1 << 20;
 /** Bytes of the log that are restored before other work continues. */
 const BYTES_PER_TICK = 64 << 10;
-/** The same at first, while the code is not compiled yet. */
+/** Bytes of the log that are restored in the first tick, while the code is not compiled yet. */
 const FIRST_BYTES = 8 << 10;
 
 export interface FoundSnapshot<Loaded> {
-  /** The newest valid one; undefined if the log begins at index 1. */
+  /** The newest valid snapshot; undefined if the log begins at index 1. */
   readonly newest: Loaded | undefined;
   /** Indexes of all snapshots in the store, including damaged ones. */
   readonly stored: readonly number[];
@@ -172,7 +172,7 @@ export function continuesFrom(recovered: Recovered, { index, term }: KeptSnapsho
   return false;
 }
 
-/** A log with a snapshot is read twice. An iterator, such as a generator, yields its entries only once: copy them. */
+/** Copies recovered entries if they come from an iterator, because a log with a snapshot is read twice. */
 export function rereadable(recovered: Recovered): Recovered {
   if (recovered.entriesFrom !== undefined || !("next" in recovered.entries)) return recovered;
   const entries = Array.from(recovered.entries, ({ bytes, first }) => ({ first, bytes: new Uint8Array(bytes) }));

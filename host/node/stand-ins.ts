@@ -12,7 +12,7 @@ import type { LossyLog } from "./repair/lossy-log.js";
 
 export interface SurvivingLog {
   readonly snapshotIndex: number;
-  /** In ascending order. */
+  /** The ranges of the entries that the recovery empties, in ascending order. */
   readonly dropped: readonly IndexRange[];
   isDropped(index: number): boolean;
   /** The intact commands, each valid until the next one. */

@@ -9,7 +9,7 @@ import { type Progress, progressOf, quorumSilence } from "./peers.js";
 /** A node's own view of its state. */
 export interface NodeStatus {
   readonly id: NodeId;
-  /** Whether it takes part: not while it recovers its log, nor once it has stopped. */
+  /** Whether the node takes part in Raft: not while it recovers its log, nor once it has stopped. */
   readonly running: boolean;
   readonly role: "FOLLOWER" | "PRE_CANDIDATE" | "CANDIDATE" | "LEADER";
   readonly term: number;
@@ -23,9 +23,9 @@ export interface NodeStatus {
   readonly snapshotIndex: number;
   /** Index of the configuration in effect. */
   readonly configurationIndex: number;
-  /** Whether that configuration is not committed yet. */
+  /** Whether the configuration in effect is not committed yet. */
   readonly changePending: boolean;
-  /** Whether it is a joint one. */
+  /** Whether the configuration in effect is a joint one. */
   readonly joint: boolean;
   /** The target of this leader's transfer; 0 if there is none. */
   readonly transferTarget: NodeId;
@@ -45,14 +45,14 @@ export interface NodeStatus {
 
 /** A member as a node sees it. */
 export interface MemberReport extends Required<MemberInfo> {
-  /** On the leader, for the other members. */
+  /** The member's replication progress. Only the leader reports it, for the other members. */
   readonly progress?: Progress;
 }
 
 /** A node's status, together with its view of each member. */
 export interface NodeReport extends NodeStatus {
   readonly members: readonly MemberReport[];
-  /** See `RaftNode.staleness`. */
+  /** The ms since the node last heard from a leader or, as leader, from a quorum: see `RaftNode.staleness`. */
   readonly staleness: number;
   /** Describes a snapshot that the node is preparing, receiving or loading. The text is for operators. */
   readonly snapshotActivity?: string | undefined;
@@ -103,7 +103,7 @@ export function membersOf(core: CoreNode, { members }: ConfigurationInfo, now: n
   });
 }
 
-/** See `RaftNode.staleness`; `contact` says whether there ever was a leader. */
+/** The ms since a node last heard from a leader or a quorum. `contact` says whether there ever was a leader. */
 export function stalenessOf(core: CoreNode, now: number, contact: boolean): number {
   if (core.role === Role.LEADER) return quorumSilence(core, now);
   return contact ? Math.max(0, now - core.lastHeard) : Number.POSITIVE_INFINITY;

@@ -54,7 +54,7 @@ export interface StoppedNodeOptions extends DirectoryOption {
   readonly random?: () => number;
 }
 
-/** The contents of a directory. */
+/** The contents of a stopped node's data directory. */
 export interface StoppedState {
   readonly term: number;
   /** Index of the last entry, or of the snapshot if there is none after it. */
@@ -62,14 +62,14 @@ export interface StoppedState {
   readonly lastTerm: number;
   /** Index of the newest valid snapshot; 0 without one. */
   readonly snapshotIndex: number;
-  /** A snapshot from a leader replaces the whole log. The node would find the same at its next start. */
+  /** Whether a snapshot from a leader replaces the whole log. The node would find the same at its next start. */
   readonly isLogSuperseded: boolean;
   /** The configuration in effect; undefined if neither log nor snapshot has one, so that the one from the first start
    * applies. */
   readonly configuration: ConfigurationInfo | undefined;
   /** Why newer snapshots cannot be used; undefined if there are none. */
   readonly damagedSnapshots: string | undefined;
-  /** Only for a damaged directory. */
+  /** The data that a recovery would drop. It is set only for a damaged directory. */
   readonly loss?: Loss;
 }
 
@@ -77,7 +77,7 @@ export interface StoppedState {
 export interface Loss {
   /** One sentence for each damaged region. */
   readonly damage: readonly string[];
-  /** These entries become empty: their commands have no effect. Later entries stay. */
+  /** The ranges of entries that become empty, so that their commands have no effect. Later entries stay. */
   readonly dropped: readonly IndexRange[];
   /** Whether there may have been entries after `lastIndex`. */
   readonly hasLostTail: boolean;
@@ -126,7 +126,7 @@ export class StoppedNode {
   }
 
   /**
-   * Reads everything.
+   * Reads the log and the snapshots, without changing anything.
    * @throws {StorageError} if there is no log, or it is damaged and no loss is accepted.
    */
   async read(): Promise<StoppedState> {
@@ -234,7 +234,7 @@ export class StoppedNode {
     return { term, index };
   }
 
-  /** A configuration entry would destroy the log of a host of groups, whose entries have a kind of their own. */
+  /** Refuses the log of a host of groups, which a configuration entry would destroy. */
   #checkOwnLog(entries: Uint8Array | undefined): void {
     const kind = entries?.[Entry.kind];
     if (kind !== undefined && !(kind in EntryKindName)) throw sharedLogError(this.#directory);

@@ -4,7 +4,7 @@ import type { MemberInfo } from "../../core/configuration.js";
 import type { Plan } from "../../core/plan.js";
 import { isVoter } from "./change-plan.js";
 
-/** @param members those of the refused configuration, in a joint one also those that leave */
+/** @param members the members of the refused configuration, including the outgoing ones of a joint one */
 export function explainBadConfiguration(members: readonly MemberInfo[], plan: Plan): string {
   const { addressBytes, maxMessage, nodes } = plan;
   if (!members.some(isVoter))

@@ -26,7 +26,7 @@ interface Waiting {
   readonly index: number;
   readonly term: number;
   readonly isComplete: Completion;
-  /** Its entry is known to be committed. */
+  /** Whether the change's entry is known to be committed. */
   committed: boolean;
   readonly resolve: () => void;
   readonly reject: (error: RaftError) => void;

@@ -50,7 +50,7 @@ export interface NewMember {
   readonly id: NodeId;
   readonly address?: string;
   readonly priority?: number;
-  /** It stores terms but no payloads, and never leads. */
+  /** Whether the member is a witness, which stores terms but no payloads, and never leads. */
   readonly witness?: boolean;
 }
 
@@ -210,7 +210,7 @@ export class Membership {
     return this.#present().members.map((member) => (member.id === id ? { ...member, ...change } : member));
   }
 
-  /** A follower reports its progress with the next heartbeat. */
+  /** Waits for one heartbeat interval, in which followers report their progress. */
   #pause(): Promise<void> {
     return new Promise((resolve) => void this.#runtime.after(this.#context.core.plan.heartbeat, resolve));
   }
@@ -226,7 +226,7 @@ function witnessRole({ witness }: NewMember): number {
   return witness === true ? MemberRole.WITNESS : 0;
 }
 
-/** @param known what the configuration has of it already */
+/** @param known the member's present row, if the configuration has one */
 function rowOf({ address, id, priority }: NewMember, known?: MemberInfo): MemberInfo {
   return { id, address: address ?? known?.address ?? "", priority: priority ?? known?.priority ?? 0 };
 }

@@ -16,12 +16,12 @@ export class PeerSync {
   readonly #dialed = new Map<NodeId, string>();
   /** Addresses for members that have none in the configuration. */
   readonly #given = new Map<NodeId, string>();
-  /** The ids and addresses that a repair has named. */
+  /** The ids and addresses that a repair has added as peers. */
   readonly #met = new Set<string>();
   /** Index of the configuration that was checked last. */
   #index = -1;
   #changed = false;
-  /** Whether peers that are missing from that configuration still wait for its commit. */
+  /** Whether peers that the latest configuration lacks are kept until it is committed. */
   #dropsWait = false;
 
   constructor(
@@ -52,7 +52,7 @@ export class PeerSync {
     }
   }
 
-  /** The core reported another configuration. It may have the same index as the previous one, which it replaced. */
+  /** Notes that the core reported another configuration, which may have the index of the one that it replaced. */
   configurationChanged(): void {
     this.#changed = true;
   }

@@ -18,7 +18,7 @@ const NO_SUCCESSOR = "no member that could lead is connected";
 interface Waiting {
   /** The term in which this node led. */
   readonly term: number;
-  /** The node closes afterwards, and waits no longer than it must. */
+  /** Whether the node closes after the transfer, and so waits no longer than it must. */
   readonly closes: boolean;
   readonly resolve: (leader: NodeId) => void;
   readonly reject: (error: RaftError) => void;
@@ -65,7 +65,7 @@ export class Transfers {
       .finally(() => cancel());
   }
 
-  /** 0 if the core may choose; undefined if no member that could lead is connected. */
+  /** The next leader: 0 if the core may choose, and undefined if no member that could lead is connected. */
   #successor(): NodeId | undefined {
     const { core, id } = this.#context;
     const connected = this.#transport.connectedPeers?.();

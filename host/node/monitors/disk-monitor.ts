@@ -14,7 +14,7 @@ const STALL_TIMEOUTS = 3;
 export class DiskMonitor {
   readonly #storage: Storage;
   readonly #now: () => number;
-  /** In ms. */
+  /** How long writes may wait without progress before the disk counts as hanging, in ms. */
   readonly #timeoutMs: number;
   /** Since when writes have waited without any progress; undefined while none waits. */
   #since: number | undefined;

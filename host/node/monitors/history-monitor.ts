@@ -32,7 +32,7 @@ export class HistoryMonitor {
     this.#now = now;
   }
 
-  /** The core has been restored, and the state machine is at this index. */
+  /** Call this when the core has been restored, with the index that the state machine has applied. */
   restored(applied: number): void {
     this.#applied = Math.min(applied, this.#core.last);
   }
@@ -43,7 +43,7 @@ export class HistoryMonitor {
   }
 
   /**
-   * Call this between the core's receipt of a message and the next flush.
+   * Checks a leader's message against the committed entries. Call it after the core has it, before the next flush.
    * @param status the core's response to the message
    * @returns the reason for stopping
    */
@@ -63,7 +63,7 @@ export class HistoryMonitor {
     return truncateFrom !== 0 && truncateFrom <= this.#applied;
   }
 
-  /** A later snapshot is no conflict, because it replaces the whole state. */
+  /** Whether a leader's snapshot contradicts applied entries. A later one does not: it replaces the whole state. */
   #replacesApplied(chunk: DataView): boolean {
     const index = numberAt(chunk, Header.size + InstallSnapshot.index);
     if (index > this.#applied || !this.#core.holdsChunk) return false;
@@ -72,8 +72,9 @@ export class HistoryMonitor {
   }
 
   /**
-   * A stray message must not stop a healthy node. The node's own leader is believed unless its log has been seen to contain everything that
-   * is committed here. Another member is believed once it has insisted for an election timeout, in which the node has heard no other leader.
+   * Decides whether a message that the core refused proves a conflict, because a stray one must not stop the node. The
+   * node's own leader is believed unless its log has been seen to contain everything that is committed here. Another
+   * member is believed once it has insisted for an election timeout, in which the node has heard no other leader.
    */
   #checkRefused(message: DataView): string | undefined {
     const core = this.#core;

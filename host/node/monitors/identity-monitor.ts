@@ -20,7 +20,7 @@ import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { RaftNode } from "../raft-node.js";
 import type { Runtime } from "../runtime.js";
 
-/** ms between two attempts: doubles from the first value to the second. */
+/** The minimum and maximum pause between two attempts, in ms. The pause doubles each time. */
 const MIN_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 1000;
 /** The time limit for the leader's response, in ms. */
@@ -29,7 +29,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The identity on a node's disk. */
 export interface IdentityStore {
-  /** 0n until one is durable. */
+  /** The cluster's identity; 0n until one is durable. */
   readonly identity: bigint;
   keepIdentity(identity: bigint): Promise<void>;
 }

@@ -11,7 +11,7 @@ export class PromiseMonitor {
     this.#notice = notice;
   }
 
-  /** A method returned this. Tells of each method once. */
+  /** Emits a notice if a method of the machine has returned a promise, once for each method. */
   returned(method: string, value: unknown): void {
     if (!isPromise(value) || this.#told.has(method)) return;
     this.#told.add(method);

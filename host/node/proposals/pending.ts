@@ -56,7 +56,7 @@ export class PendingProposals<Result> {
     });
   }
 
-  /** The command at (index, term) was applied. */
+  /** Resolves the proposal at (index, term) with the result of applying it. */
   applied(index: number, term: number, result: Result): void {
     this.reached(term);
     const leadership = this.#byTerm.get(term);
@@ -67,7 +67,7 @@ export class PendingProposals<Result> {
     pending.resolve(result);
   }
 
-  /** An entry of this term was applied, a command or not. */
+  /** Rejects the proposals of earlier terms as lost, because an entry of this term was applied. */
   reached(term: number): void {
     if (this.#oldestTerm >= term) return;
     for (const [each, leadership] of this.#byTerm) {
@@ -96,7 +96,7 @@ export class PendingProposals<Result> {
     }
   }
 
-  /** No further outcome will be known. */
+  /** Rejects all waiting proposals, because no further outcome will be known. */
   abandon(reason: string): void {
     for (const leadership of this.#byTerm.values()) {
       for (const pending of leadership.values()) {

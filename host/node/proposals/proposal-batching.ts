@@ -1,5 +1,5 @@
 /**
- * Proposal batching: the time that proposals wait before they go to its disk and to the followers.
+ * Proposal batching: the time that proposals wait before they go to the leader's disk and to the followers.
  *
  * Proposals that come while others are in flight wait until those are done, but not for longer than MAX_BATCH_DELAY_MS. So they share a
  * write, a sync and a message to each follower. A client that is alone never waits, and followers far away add no more than that.
@@ -9,9 +9,9 @@ import { Header, MessageFormat, MessageKind, Role } from "../../core/abi.js";
 import type { CoreNode } from "../../core/node.js";
 import type { Runtime } from "../runtime.js";
 
-/** A few times as long as a sync takes on a good disk. */
+/** The longest time that a proposal waits for a batch, in ms: a few syncs on a good disk. */
 export const MAX_BATCH_DELAY_MS = 2;
-/** Followers hear of a larger commit at once, so that they apply it while the leader collects the next batch. */
+/** The most newly committed entries whose announcement may wait. Of more, followers hear at once, and apply them. */
 const MAX_DEFERRED_COMMIT = 128;
 
 export class ProposalBatching {
@@ -35,7 +35,7 @@ export class ProposalBatching {
     this.#scheduleTick = scheduleTick;
   }
 
-  /** There is a proposal, or news of entries in flight: schedules a tick, now or a little later. */
+  /** Schedules a tick, now or a little later, after a proposal or news of entries in flight. */
   noteEntries(): void {
     const { applied, commit, durable, role } = this.#core;
     const done = Math.min(commit, durable);
@@ -56,7 +56,7 @@ export class ProposalBatching {
     return isEmptyAppend && committed > 0 && committed <= MAX_DEFERRED_COMMIT;
   }
 
-  /** A tick has sent all pending proposals. */
+  /** Call this when a tick has sent all pending proposals. */
   endTick(): void {
     this.#gone = this.#core.last;
     this.#announced = this.#core.commit;

@@ -27,11 +27,11 @@ export function includes(committed: EntryPosition, entry: EntryPosition): boolea
 
 export type ProposalOutcome =
   | "committed"
-  /** It never will be committed. */
+  /** The entry will never be committed. */
   | "lost"
-  /** Not known yet. */
+  /** The entry's outcome is not known yet. */
   | "open"
-  /** A snapshot covers its index, and this node no longer knows which entry was there. */
+  /** A snapshot covers the entry's index, and this node no longer knows which entry was there. */
   | "covered";
 
 type CommittingCore = Pick<CoreNode, "commit" | "last" | "lastTerm" | "snapshotIndex" | "snapshotTerm" | "term">;

@@ -17,7 +17,7 @@ export interface NodeTicks {
 
 export class FollowerReads {
   #tick = 0;
-  /** Read in that tick. */
+  /** The bytes read in the current tick. */
   #bytes = 0;
 
   constructor(
@@ -25,7 +25,7 @@ export class FollowerReads {
     private readonly ticks: NodeTicks,
   ) {}
 
-  /** Like {@link Storage.read}. */
+  /** Reads entries like {@link Storage.read}, but only as many as the current tick has room for. */
   read(index: number, count: number, into: Uint8Array): number {
     const { storage, ticks } = this;
     // The core reads a single entry for its term, and needs the following ones in the same flush.

@@ -31,9 +31,9 @@ export class Reads {
   /** The batches that reads of each kind join in this tick. */
   #indexBatch: Batch | undefined;
   #leaseBatch: Batch | undefined;
-  /** In ascending order of tickets, at most one of each kind per tick. The core answers or refuses each. */
+  /** The batches that wait for the core to answer or refuse them, in ascending order of their tickets. */
   readonly #waiting: Batch[] = [];
-  /** Until the next input, and within this ms, a lease is known to be valid. */
+  /** The ms in which the lease was last found valid. The result is reused within that ms, until the next input. */
   #leaseAt = NEVER;
 
   constructor(context: NodeContext) {
@@ -74,18 +74,18 @@ export class Reads {
     return status === StatusCode.READY;
   }
 
-  /** An input or a flush may change this result. */
+  /** Forgets that the lease was valid, because an input or a flush may change that. */
   disturb(): void {
     this.#leaseAt = NEVER;
   }
 
-  /** A flush begins: what it emits cannot confirm later reads. */
+  /** Closes this tick's batches before a flush, because what the flush emits cannot confirm later reads. */
   endTick(): void {
     this.#indexBatch = undefined;
     this.#leaseBatch = undefined;
   }
 
-  /** Reads up to this ticket may be answered now, or are refused. */
+  /** Resolves the reads up to this ticket if they were `answered`, or else rejects them. */
   respond(ticket: number, answered: boolean): void {
     while (this.#waiting[0] !== undefined && this.#waiting[0].ticket <= ticket) {
       const batch = this.#waiting.shift();
@@ -94,7 +94,7 @@ export class Reads {
     }
   }
 
-  /** No further read will be answered. */
+  /** Rejects all waiting reads. */
   abandon(error: RaftError): void {
     this.endTick();
     this.disturb();

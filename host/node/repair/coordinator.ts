@@ -27,11 +27,11 @@ const STEP_MS = 1000;
 export interface NodeHealth {
   /** Whether the node has damage that is not repaired yet. */
   readonly isDamaged: boolean;
-  /** Whether it waits for entries of which no member has a copy. */
+  /** Whether the node waits for entries of which no member has a copy. */
   readonly hasLostEntries: boolean;
   /** How often damage was found. */
   readonly damageFound: number;
-  /** How often it was repaired. */
+  /** How often damage was repaired. */
   readonly repairs: number;
   /** Undefined unless the members' states differ. */
   readonly corruption: Corruption | undefined;
@@ -115,7 +115,7 @@ export class RepairCoordinator {
     };
   }
 
-  /** See `RaftNode.salvagedMembers`. */
+  /** While the node waits for a repair: the latest members in its intact data. Otherwise none. */
   get salvagedMembers(): readonly MemberInfo[] {
     return this.#startup?.repair.salvaged?.own.configuration.members ?? [];
   }
@@ -150,7 +150,7 @@ export class RepairCoordinator {
     }
   }
 
-  /** A node has sent a message to this one, which is not running yet. */
+  /** Notes the sender of a message as a peer to ask, while this node is not running yet. */
   heard(from: NodeId): void {
     const { core, id } = this.#options.context;
     const peers = this.#startup?.peers;
@@ -158,7 +158,7 @@ export class RepairCoordinator {
   }
 
   /**
-   * Damage in an open log, or in the snapshot of this index.
+   * Reports damage in an open log, or in the snapshot of this index.
    * @returns whether it will be repaired
    */
   found(error: StorageError, snapshot?: number): boolean {
@@ -166,24 +166,24 @@ export class RepairCoordinator {
     return this.#live !== undefined;
   }
 
-  /** The start has done without the damaged snapshot of this index. */
+  /** Reports that the start skipped the damaged snapshot of this index. */
   skipped(index: number): void {
     this.#live?.skipped(index);
   }
 
-  /** A small file was damaged, and its copy has replaced it. */
+  /** Reports that a small file was damaged, and that its copy has replaced it. */
   repairedCopy(what: string): void {
     this.#notice("damage-found", `${what} is damaged`);
     this.#notice("repaired", `${what} was written again from its copy`);
   }
 
-  /** See `RaftNode.countRepair`. */
+  /** Counts damage that the program has found and repaired in a file of its own. */
   countRepair(): void {
     this.#damageFound++;
     this.#repairs++;
   }
 
-  /** The node runs. */
+  /** Starts the background work, once the node runs. */
   start(): void {
     this.#options.storage.repair?.paceScrubbing?.(() => this.#scrubChunk());
     if (this.#needsSteps) this.#schedule(STEP_MS);

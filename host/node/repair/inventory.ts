@@ -7,21 +7,21 @@ import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
 
 export interface Inventory {
-  /** Its term. A lower bound while its vote is unknown. */
+  /** The node's term. It is only a lower bound while the node's vote is unknown. */
   readonly term: number;
   readonly isLeader: boolean;
-  /** False while it repairs its disk, and takes no part in Raft. */
+  /** False while the node repairs its disk, and takes no part in Raft. */
   readonly isRunning: boolean;
   /** The entries up to this index are committed. */
   readonly commit: number;
-  /** Nothing that it has acknowledged is more up to date than this. The exact end of its log, unless damage hides that. */
+  /** An upper bound on what the node has acknowledged: the exact end of its log, unless damage hides that. */
   readonly bound: EntryPosition;
   readonly spans: readonly Span[];
-  /** The intact ones. */
+  /** The node's intact snapshots. */
   readonly snapshots: readonly SnapshotInfo[];
-  /** The newest one that it knows, which is in effect from `index` on. */
+  /** The newest configuration that the node knows, which is in effect from `index` on. */
   readonly configuration: { readonly index: number; readonly members: readonly MemberInfo[] };
-  /** Whether damage may hide a later one. */
+  /** Whether damage may hide a later configuration. */
   readonly mayHideConfiguration?: boolean;
 }
 
@@ -43,13 +43,13 @@ export function hasRole({ roles = MemberRole.VOTER }: MemberInfo, role: number):
   return (roles & role) !== 0;
 }
 
-/** A member's role as a witness never changes, so any configuration tells. */
+/** Whether a member is a witness. That role never changes, so any configuration tells. */
 export function isWitness(id: number, inventories: Iterable<Inventory>): boolean {
   const members = [...inventories].flatMap(({ configuration }) => configuration.members);
   return members.some((member) => member.id === id && hasRole(member, MemberRole.WITNESS));
 }
 
-/** "entry 7", or "entries 7 to 9, 12". */
+/** Formats ranges of indexes for a message: "entry 7", or "entries 7 to 9, 12". */
 export function describeRanges(ranges: readonly IndexRange[]): string {
   const named = ranges.map(({ first, last }) => {
     if (last === Number.MAX_SAFE_INTEGER) return `from ${first} on`;

@@ -23,7 +23,7 @@ import { CHUNK_BYTES, type Holdings, type RepairClient, readChunk } from "./prot
 
 /** Chunks that are verified in one step: 1 MiB. */
 const CHUNKS_PER_STEP = 4;
-/** After a pass, the files rest for so many steps, and for so many more for each step that the pass took. */
+/** The pause after a scrubbing pass, in steps: a fixed part, and a part for each step that the pass took. */
 const REST_STEPS = 5;
 const REST_PER_STEP = 4;
 /** The longest pause after a failed repair, in steps. */
@@ -43,12 +43,12 @@ export interface LiveRepairOptions {
   readonly client: RepairClient;
   /** Whether the node's state is suspected of being wrong. */
   readonly isCorrupt: () => boolean;
-  /** Has the node leave Raft for the repair of a start, if it can do so now. */
+  /** Has the node leave Raft and repair its disk as at a start, if it can do so now. */
   readonly restart: (cause: DamageError) => void;
   /** Waits for so many election timeouts. Rejects when the node is stopped. */
   readonly sleep: (timeouts: number) => Promise<void>;
   readonly notice: (kind: NodeNotice["kind"], message: string) => void;
-  /** Damage was found, so the next step should come soon. */
+  /** Called when damage was found, so that the next step comes soon. */
   readonly onDamage: () => void;
 }
 
@@ -60,7 +60,7 @@ export class LiveRepair implements Holdings {
   /** The pass in progress, which yields after each chunk. */
   #pass: AsyncGenerator<void> | undefined;
   #passSteps = 0;
-  /** Steps in which nothing is done. */
+  /** The number of steps to skip before the work continues. */
   #rest = 0;
   /** Failed attempts since the node last applied an entry. */
   #attempts = 0;
@@ -89,7 +89,7 @@ export class LiveRepair implements Holdings {
     this.#options.onDamage();
   }
 
-  /** The start has used an older snapshot, or the log, in place of this one. */
+  /** Reports that the start used an older snapshot, or the log, in place of the damaged one of this index. */
   skipped(index: number): void {
     this.#skipped = index;
     this.#options.notice(
@@ -222,7 +222,7 @@ export class LiveRepair implements Holdings {
     notice("repaired", `the damaged files were replaced ${how}`);
   }
 
-  /** Any snapshot from its index on replaces the damaged file. */
+  /** Takes a snapshot to replace the damaged one that the start skipped. Any from its index on will do. */
   #replaceSkipped(): void {
     const { notice, snapshots } = this.#options;
     const skipped = this.#skipped;
@@ -305,7 +305,7 @@ export class LiveRepair implements Holdings {
       if (!snapshots.kept.includes(index)) this.#damagedSnapshots.delete(index);
   }
 
-  /** Lost entries block the node if they are neither applied nor in the core's window. */
+  /** Restarts the node for a repair if lost entries block it: those neither applied nor in the core's window. */
   #restartIfBlocked(): void {
     const { context, restart } = this.#options;
     const { applied, first } = context.core;

@@ -12,16 +12,16 @@ import { contains, type Inventory, newest } from "./inventory.js";
 import type { Fetch, RepairPlan } from "./plan.js";
 import type { Salvaged } from "./salvaged.js";
 
-/** Empty entries in one run. */
+/** The maximum number of empty entries that are encoded in one run. */
 const RUN_ENTRIES = 4096;
 
-/** Sources that are no peers: the node's log and snapshots, and the copies that it has kept. */
+/** The ids of the sources that are not peers: the node's log and snapshots, and the copies that it has kept. */
 export const OWN = -1;
 const COPIES = -2;
 
 type SourcedSpan = Span & { readonly from: NodeId };
 
-/** The fetches ascend, and may leave gaps. A peer's snapshot is used only if it covers a gap. */
+/** Plans the best log that is left. Its fetches ascend, and may leave gaps. A peer's snapshot only covers a gap. */
 export function planLossyLog(
   { log, own }: Pick<Salvaged, "own"> & { readonly log: Pick<Salvaged["log"], "copies"> },
   peers: ReadonlyMap<NodeId, Pick<Inventory, "spans" | "snapshots">> = new Map(),
@@ -98,7 +98,7 @@ export class LossyLog {
   /** The entries that come from the peers' copies. */
   readonly copied: IndexRange[];
   readonly #salvaged: Salvaged;
-  /** In ascending order. */
+  /** The intact parts of the log, in ascending order. */
   readonly #parts: readonly Fetch[];
 
   constructor(salvaged: Salvaged) {

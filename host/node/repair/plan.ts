@@ -38,11 +38,11 @@ import { compare, contains, hasRole, type Inventory, isWitness, newest } from ".
 export interface Situation {
   /** The damaged node. */
   readonly id: NodeId;
-  /** Its vote in the term of its inventory; undefined if damage may hide a later term or vote. */
+  /** The damaged node's vote in the term of its inventory; undefined if damage may hide a later term or vote. */
   readonly vote: number | undefined;
-  /** Whether the index of its bound is that of a snapshot, and so committed, while the term there is unknown. */
+  /** Whether the node's log is bounded by a snapshot's index, which is committed, while the term there is unknown. */
   readonly endsAtSnapshot: boolean;
-  /** Its own, and those of the peers that have answered. */
+  /** The damaged node's own inventory, and those of the peers that have answered. */
   readonly inventories: ReadonlyMap<NodeId, Inventory>;
 }
 
@@ -125,7 +125,7 @@ function lowestBound({ endsAtSnapshot, id, inventories }: Omit<Situation, "vote"
   return bounds.reduce((a, b) => (compare(a, b) <= 0 ? a : b));
 }
 
-/** A later entry is committed only if a quorum has later entries of one term. So none is, if for each term every quorum has a node without. */
+/** Whether nothing after `head` can be committed: for each term, every quorum has a node without later entries. */
 function isNothingCommittedAfter(
   head: EntryPosition,
   inventories: Situation["inventories"],
@@ -177,7 +177,7 @@ function parentOf(node: NodeId, nth: number, inventories: Situation["inventories
   return committed ?? (isFinal && previous?.last === first - 1 ? previous.term : undefined);
 }
 
-/** The damage may hide a later configuration from the node. Any peer with a copy of that entry names it, or a still later one. */
+/** Whether a node is the only voter. Damage may hide a later configuration from it, so the peers' newest counts too. */
 function isOnlyVoter(node: NodeId, inventories: Situation["inventories"]): boolean {
   const own = inventories.get(node) as Inventory;
   const isNewest = [...inventories.values()].every(
@@ -217,7 +217,7 @@ class Logs {
   readonly #starts = new Map<number, { first: number; parent: number | undefined }>();
   /** The spans that can be fetched, by term; the node's own ones first. */
   readonly #spans = new Map<number, Sourced<Span>[]>();
-  /** The same for snapshots; otherwise the newest first. */
+  /** The snapshots that can be fetched: the node's own ones first, and otherwise the newest first. */
   readonly #snapshots: Sourced<SnapshotInfo>[] = [];
 
   constructor(

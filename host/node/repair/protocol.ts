@@ -34,7 +34,7 @@ export type Request =
 /** A node's data as its peers see it. Each method throws if the node does not have what is asked for. */
 export interface Holdings {
   inventory(): Promise<Inventory>;
-  /** Whether that node may read the data. */
+  /** Whether a peer may read the data. */
   admits(peer: NodeId): boolean;
   /** One or more entries of this term from `index` on. */
   entries(index: number, term: number): Promise<Uint8Array>;
@@ -64,7 +64,6 @@ export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeI
   return concat(request.isWitness ? entries.map(stripCommand) : entries);
 }
 
-/** Reads a chunk of a stored snapshot. */
 export async function readChunk(store: SnapshotStore, index: number, offset: number): Promise<Uint8Array> {
   await store.prefetch?.(index, offset, CHUNK_BYTES);
   const chunk = new Uint8Array(CHUNK_BYTES);
@@ -79,7 +78,7 @@ function stripCommand(entry: Uint8Array): Uint8Array {
   return stripped;
 }
 
-/** The requesting side. Its methods reject with a {@link PeerRequestError}. */
+/** The requesting side of a repair. Its methods reject with a {@link PeerRequestError}. */
 export class RepairClient {
   /** @param timeout the election timeout in ms */
   constructor(
@@ -88,7 +87,7 @@ export class RepairClient {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** Undefined if the peer does not answer. */
+  /** Asks a peer for its inventory; undefined if it does not answer. */
   async inventory(peer: NodeId, timeouts = 2): Promise<Inventory | undefined> {
     const options = { timeout: timeouts * this.timeout, signal: this.signal };
     try {
@@ -101,7 +100,7 @@ export class RepairClient {
     }
   }
 
-  /** Runs of exactly these entries. */
+  /** Fetches exactly these entries from a peer, in runs. */
   async *entries({ first, from, last, term }: Fetch, isWitness: boolean): AsyncGenerator<Uint8Array> {
     for (let index = first; index <= last; ) {
       const run = await this.#fetch(from, { get: "entries", index, last, term, isWitness });

@@ -12,9 +12,9 @@ import { CHUNK_BYTES, type Holdings, readChunk } from "./protocol.js";
 
 export class Salvaged implements Holdings {
   readonly own: Inventory;
-  /** See `Situation`. */
+  /** Whether the node's log is bounded by a snapshot's index, which is committed, while the term there is unknown. */
   readonly endsAtSnapshot: boolean;
-  /** More damage was found since the files were read. */
+  /** Whether more damage was found since the files were read. */
   isStale = false;
 
   private constructor(
@@ -79,7 +79,7 @@ export class Salvaged implements Holdings {
     return new Salvaged(await salvage.survey(stored[0] ?? 0), store, snapshots, initialMembers);
   }
 
-  /** The same with an exact bound, if these are the entries of the log's corrupt last record. */
+  /** A copy with an exact bound on the log, if `entries` are those of its corrupt last record; otherwise undefined. */
   endingWith(entries: Uint8Array): Salvaged | undefined {
     const { initialMembers, log, snapshots, store } = this;
     return log.lastRecord?.identify(entries) === true ? new Salvaged(log, store, snapshots, initialMembers) : undefined;
@@ -105,7 +105,7 @@ export class Salvaged implements Holdings {
     return this.own;
   }
 
-  /** The configuration may be among the damage. */
+  /** Lets every peer read the data, because the configuration may be among the damage. */
   admits(): boolean {
     return true;
   }
@@ -170,7 +170,7 @@ interface Snapshots {
   readonly intact: KeptSnapshot[];
   /** The snapshots with an intact header, even if the rest is damaged. */
   readonly headers: SnapshotInfo[];
-  /** The reason for each damaged one, by index. */
+  /** The reason for each damaged snapshot, by index. */
   readonly damaged: Map<number, string>;
 }
 

@@ -28,7 +28,7 @@ const PAUSE = 0.25;
 const LONELY_ROUNDS = 12;
 /** After so many failed fetches in a row, the node reports that it waits. */
 const QUIET_FAILURES = 3;
-/** A notice names so many damaged regions or sources. */
+/** The maximum number of damaged regions or sources that a notice names. */
 const MAX_LISTED = 20;
 const LONELY_HINT =
   "This node knows no other member, and has heard none: if there are any, start them, and then this node again";
@@ -41,7 +41,7 @@ export interface StartupRepairOptions {
   readonly store: SnapshotStore | undefined;
   /** The first members; none for a node that joined. */
   readonly initialMembers: readonly MemberInfo[];
-  /** See `RaftNodeOptions.standalone`. */
+  /** Whether no other node can reach this one, so that the repair waits for none. */
   readonly isStandalone: boolean;
   readonly client: RepairClient;
   /** The nodes that are worth asking. The caller adds those that send a message. */
@@ -51,12 +51,12 @@ export interface StartupRepairOptions {
   /** Waits for so many election timeouts. Rejects when the node is stopped. */
   readonly sleep: (timeouts: number) => Promise<void>;
   readonly notice: (kind: NodeNotice["kind"], message: string) => void;
-  /** The repair depends on peers that cannot help at present. */
+  /** Called when the repair depends on peers that cannot help at present. */
   readonly onWaiting: () => void;
 }
 
 export class StartupRepair {
-  /** Undefined until the files have been read. */
+  /** The intact parts of the node's log and snapshots; undefined until the files have been read. */
   salvaged: Salvaged | undefined;
   readonly #options: StartupRepairOptions;
   #reported = "";
@@ -134,7 +134,7 @@ export class StartupRepair {
     return { inventories, verdict };
   }
 
-  /** A corrupt last record has room for more entries than it held. A peer's intact copy shows where the log ended. */
+  /** Finds the exact end of a log whose last record is corrupt, from a peer's intact copy of its entries. */
   async #identifyEnd(salvaged: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<Salvaged | undefined> {
     const { id } = this.#options;
     const { lastRecord } = salvaged.log;

@@ -22,12 +22,12 @@ import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
 
-/** Rounds are this many ms apart, and further for a large state: hashing goes on at this many bytes per ms on average. */
+/** The usual interval between comparisons, in ms, and the average hashing rate that limits it for large states. */
 const INTERVAL_MS = 30_000;
 const BYTES_PER_MS = 1000;
-/** And they are this many times as far apart as a digest takes. */
+/** Comparisons are at least this many times as far apart as computing a digest takes. */
 const IDLE_PER_COST = 100;
-/** For a member that has just started, a round may come this much sooner. */
+/** For a member that has just started, the interval between comparisons may shrink by this factor. */
 const HASTE = 16;
 /** A follower expects a round within this many intervals, and a little later for each member before it. */
 const PATIENCE = 1.25;
@@ -58,15 +58,15 @@ interface DigestRequest {
   readonly get: "digest";
   readonly index: number;
   readonly timeout: number;
-  /** See `ComparisonPolicy.method`. */
+  /** The way in which the state is read. Members that differ in it are not compared: see `ComparisonPolicy.method`. */
   readonly method?: string;
 }
 
 type Request =
   | DigestRequest
-  /** From a member that has just started, or that has not heard of a round for long. */
+  /** Asks for the latest result. A member sends it after its start, or when a comparison is overdue. */
   | { readonly get: "result"; readonly isOverdue?: boolean }
-  /** `compared` are the members that took part. */
+  /** Announces the result of a comparison. `compared` are the members that took part. */
   | { readonly get: "nothing"; readonly result: Corruption; readonly compared?: readonly NodeId[] };
 
 export interface StateComparisonOptions {
@@ -76,7 +76,7 @@ export interface StateComparisonOptions {
   readonly runtime: Runtime;
   readonly slicer: TimeSlicer;
   readonly state: () => State;
-  /** Without it, a restart forgets that the node is an outlier. */
+  /** The record on disk that the node is an outlier. Without it, a restart forgets that. */
   readonly note: Pick<LogRepair, "isOutlier" | "setOutlier"> | undefined;
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
@@ -118,7 +118,7 @@ export class StateComparison {
     return this.result.outliers.includes(this.#options.context.id);
   }
 
-  /** The storage is open. */
+  /** Loads the record of whether this node is an outlier. Call it once the storage is open. */
   load(): void {
     const { context, note, policy } = this.#options;
     this.#isNoted = note?.isOutlier === true;
@@ -128,19 +128,19 @@ export class StateComparison {
     context.notice({ kind: "corrupt", message: policy === undefined ? message : `${message}: ${policy.explain()}` });
   }
 
-  /** The machine is about to apply this command. */
+  /** Call this before the machine applies the command at `index`, so that a waiting digest can read the state first. */
   applying(index: number): void {
     if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#readState());
     this.#begun = index;
   }
 
-  /** A snapshot replaces the state. */
+  /** Call this when a snapshot replaces the state up to `index`. A waiting digest is given up. */
   covered(index: number): void {
     this.#wanted?.settle();
     this.#begun = index;
   }
 
-  /** Call this after each flush. */
+  /** Reads the state for a waiting digest once its index is applied. Call this after each flush. */
   settle(): void {
     const { context, isSettled } = this.#options;
     if (this.#wanted !== undefined && context.core.applied >= this.#wanted.index && isSettled())
@@ -151,7 +151,7 @@ export class StateComparison {
     this.#wanted?.settle();
   }
 
-  /** Call this about once a second. */
+  /** Leads or follows a comparison when one is due. Call this about once a second. */
   async step(): Promise<void> {
     const { core } = this.#options.context;
     await this.#save();
@@ -282,7 +282,7 @@ export class StateComparison {
     return encodeJson(null);
   }
 
-  /** Undefined if the member does not answer. */
+  /** Sends a request to a member; undefined if it does not answer. */
   async #ask<T = Corruption>(member: NodeId, request: Request): Promise<T | undefined> {
     const timeout = request.get === "digest" ? request.timeout : TIMEOUT_MS;
     try {

@@ -16,8 +16,10 @@ import { SnapshotError, StoppedError } from "../errors.js";
 import type { PromiseMonitor } from "../monitors/promise-monitor.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
 
-/** Bytes read at a time, and of these, how many the machine gets at a time: a short step. In a new process, its code is not compiled
- * yet, so it begins with fewer, and each step has a few more. */
+/**
+ * The bytes read at a time, and the bytes that the machine gets in one step. Steps start smaller and grow, because the
+ * code of a new process is not compiled yet.
+ */
 const PIECE_BYTES = 128 << 10;
 const STEP_BYTES = 8 << 10;
 const FIRST_BYTES = 512;
@@ -33,7 +35,7 @@ export class StatePreparation {
     private readonly store: SnapshotStore,
     private readonly machine: StateMachine<unknown>,
     private readonly slicer: TimeSlicer,
-    /** This node. */
+    /** This node's id. */
     private readonly id: NodeId,
     private readonly promises: PromiseMonitor,
     /** False once the node has stopped. */
@@ -110,7 +112,7 @@ export class StatePreparation {
     };
   }
 
-  /** A snapshot with nothing but a configuration is that of a witness, or of a machine whose state has no bytes. */
+  /** Loads a snapshot that has only a configuration: that of a witness, or of a machine whose state has no bytes. */
   #restoreEmpty(configuration: Uint8Array): void {
     const { buffer, byteLength, byteOffset } = configuration;
     const roles = rolesIn(new DataView(buffer, byteOffset, byteLength), 0, this.id);

@@ -16,9 +16,9 @@ const SMALL_STATE_BYTES = 8 << 20;
 const MIB = 1 << 20;
 /** Clients write little if the log takes longer than this to grow by a MiB, in ms. */
 const QUIET_MS = 3000;
-/** While they do, this part of each threshold is enough: the next start then has fewer entries to apply. */
+/** While clients write little, this share of each threshold is enough, so the next start has less to apply. */
 const QUIET_SHARE = 0.25;
-/** A shorter log is applied within a fraction of a second. */
+/** Only a log longer than this is snapshotted early. A shorter one is applied within a fraction of a second. */
 const SHORT_LOG_BYTES = 8 << 20;
 /** While a follower is catching up, the log may grow to this many times the size of the last snapshot, or of the limit in bytes if
  * that is larger. This suffices if writes use up to four fifths of the bandwidth: the rest carries the snapshot and the new
@@ -28,15 +28,15 @@ const MAX_KEPT = 4;
 export class SnapshotSchedule {
   readonly #entries: number;
   readonly #bytes: number;
-  /** Where the last attempt to take one began; the next automatic one counts from here. */
+  /** The index of the last attempt to take a snapshot. The next automatic one counts from here. */
   #base = 0;
-  /** Bytes of entries appended since then. */
+  /** Bytes of entries appended since the last attempt to take a snapshot. */
   #grown = 0;
   /** Bytes of entries after the snapshot that the core knows. */
   #kept = 0;
   /** When the log last reached a full MiB. */
   #passedMib = 0;
-  /** Average bytes of an entry before the last attempt to take one, back to the attempt before. */
+  /** The average size of the entries between the last two attempts to take a snapshot. */
   #entryBytes = 0;
 
   constructor(thresholds: SnapshotThresholds) {
@@ -44,7 +44,7 @@ export class SnapshotSchedule {
     this.#bytes = thresholds.bytes ?? DEFAULT_SNAPSHOT_BYTES;
   }
 
-  /** The core knows the snapshot of this index; `grown` bytes of entries follow it. */
+  /** Starts the schedule from the snapshot of this index, which `grown` bytes of entries follow. */
   starts(index: number, grown: number, now: number): void {
     this.#passedMib = now;
     this.#base = index;
@@ -52,21 +52,21 @@ export class SnapshotSchedule {
     this.#kept = grown;
   }
 
-  /** This many bytes of entries were appended. */
+  /** Records that this many bytes of entries were appended. */
   appended(bytes: number, now: number): void {
     if ((this.#grown % MIB) + bytes >= MIB) this.#passedMib = now;
     this.#grown += bytes;
     this.#kept += bytes;
   }
 
-  /** A snapshot of the state as of this index is being taken. */
+  /** Records that a snapshot of the state as of this index is being taken. */
   begins(index: number): void {
     this.#entryBytes = this.#grown / Math.max(1, index - this.#base);
     this.#base = index;
     this.#grown = 0;
   }
 
-  /** The core now knows the last snapshot that was taken. */
+  /** Records that the core now knows the last snapshot that was taken. */
   told(): void {
     this.#kept = this.#grown;
   }
@@ -76,7 +76,7 @@ export class SnapshotSchedule {
     return Math.min(plan.keepEntries, Math.floor(this.#room(size) / Math.max(1, this.#entryBytes)));
   }
 
-  /** Whether the next one is due; `size` is that of the last one. */
+  /** Whether the next automatic snapshot is due; `size` is that of the last one. */
   isDue(applied: number, size: number, now: number): boolean {
     const share = this.#grown >= SHORT_LOG_BYTES && now - this.#passedMib >= QUIET_MS ? QUIET_SHARE : 1;
     const byEntries = this.#entries > 0 && applied - this.#base >= share * this.#entries;

@@ -3,7 +3,7 @@
 import type { NodeContext } from "../context.js";
 
 const PROGRESS_INTERVAL_MS = 10_000;
-/** See `NodeReport.snapshotActivity`. */
+/** The `NodeReport.snapshotActivity` of a node that is taking a snapshot. */
 export const PREPARING = "preparing a snapshot";
 
 export function describeReceived(bytes: number): string {
@@ -19,7 +19,7 @@ export class SnapshotProgress {
     this.#reportedAt = this.#begunAt;
   }
 
-  /** Call this often: it has no timer. */
+  /** Emits a notice of the progress if one is due. Call this often: it has no timer. */
   report(activity: string): void {
     const now = this.context.now();
     if (now - this.#reportedAt < PROGRESS_INTERVAL_MS) return;

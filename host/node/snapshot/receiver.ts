@@ -19,9 +19,9 @@ const REFUSED = 1;
 export interface SnapshotOwner {
   /** Reads back the durable snapshot. */
   prepare(info: SnapshotInfo): Promise<PreparedSnapshot>;
-  /** The snapshot is durable: installs it as an input of the core, and returns the core's status. */
+  /** Installs a durable snapshot as an input of the core, and returns the core's status. */
   install(snapshot: PreparedSnapshot): number;
-  /** The snapshot could not be kept, but may have got its name before it was durable. Never rejects. */
+  /** Removes a snapshot that could not be kept, and may have got its name before it was durable. Never rejects. */
   discard(index: number): Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export class SnapshotReceiver {
   #transfer: Transfer | undefined;
   /** The core expects chunks that this side cannot accept; it is told after the flush. */
   #isLost = false;
-  /** Complete snapshots that are not handed over yet. */
+  /** The number of complete snapshots that are not handed over yet. */
   #finishing = 0;
   /** Settles when the latest durable snapshot has been handed over, or has failed. */
   #handing: Promise<unknown> | undefined;
@@ -56,7 +56,7 @@ export class SnapshotReceiver {
     return this.#transfer === undefined && this.#finishing === 0;
   }
 
-  /** See `NodeReport.snapshotActivity`. */
+  /** Describes, for operators, the snapshot that is being received or loaded; undefined if there is none. */
   get activity(): string | undefined {
     const transfer = this.#transfer;
     // A new leader may have sent the log instead, and then the rest of the snapshot never comes.
@@ -64,7 +64,7 @@ export class SnapshotReceiver {
     return `${transfer.isWhole ? "loading" : "receiving"} the leader's snapshot: ${describeReceived(transfer.offset)}`;
   }
 
-  /** Effect: a chunk. */
+  /** Handles the core's effect that writes a chunk of a leader's snapshot. */
   write(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
     if (offset === 0) this.#begin(index, term);
     const transfer = this.#transfer;
@@ -81,7 +81,7 @@ export class SnapshotReceiver {
     return TAKEN;
   }
 
-  /** After a flush. */
+  /** Tells the core if the transfer has failed. Call this after each flush. */
   settle(): void {
     if (!this.#isLost) return;
     this.#isLost = false;

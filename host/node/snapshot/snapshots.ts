@@ -40,16 +40,16 @@ export interface SnapshotsOptions {
   /** Term of the entry at an index of the log, undefined if it is not known now. */
   readonly termAt: (index: number) => number | undefined;
   readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
-  /** A snapshot replaced the commands up to this entry: they are not applied here. */
+  /** Called when a snapshot replaced the commands up to this entry, which are then not applied here. */
   readonly onCovered: (last: EntryPosition) => void;
   /**
-   * The snapshot of this index is damaged.
+   * Called when the snapshot of this index is damaged.
    * @returns whether it will be replaced
    */
   readonly onDamage: (error: DamageError, index: number) => boolean;
   readonly promises: PromiseMonitor;
   readonly runtime?: Runtime;
-  /** For reading and writing them. */
+  /** Spreads the reading and writing of snapshots over several ticks. */
   readonly slicer: TimeSlicer;
 }
 
@@ -65,9 +65,9 @@ export class Snapshots {
   readonly #schedule: SnapshotSchedule;
   /** The snapshot that the core knows. */
   #newest: KeptSnapshot | undefined;
-  /** A later one. The core is told of it when no follower is catching up any more. */
+  /** A snapshot that the core does not know yet. It is told when no follower is catching up any more. */
   #untold: KeptSnapshot | undefined;
-  /** Index of the previous one, 0 if there is none: the log is kept back to here. */
+  /** The index of the previous snapshot, 0 if there is none. The log is kept back to here. */
   #older = 0;
   /** Index of a snapshot that replaced the log, until storage has been told. */
   #installed = 0;
@@ -78,14 +78,14 @@ export class Snapshots {
   #demands: Demand[] = [];
   /** Resolves when the snapshot that is being taken is done with. */
   #taking: Promise<void> | undefined;
-  /** The next snapshot that is begun replaces all others; the one that does so. */
+  /** Whether the next snapshot is to replace all others; and the snapshot in progress that does so. */
   #wantsRenewal = false;
   #renewal: KeptSnapshot | undefined;
-  /** Defined while a snapshot from the leader is received or loaded. */
+  /** The progress reporter, while a snapshot from the leader is received or loaded. */
   #progress: SnapshotProgress | undefined;
   #isClosed = false;
   #warnedOfNoStore = false;
-  /** Nobody has been told yet that the machine takes no snapshots. */
+  /** Whether the machine lacks `snapshot()`, and the notice about that is still due. */
   #lacksMethod: boolean;
 
   constructor(context: NodeContext, options: SnapshotsOptions) {
@@ -117,7 +117,7 @@ export class Snapshots {
     return this.#taking === undefined && this.#receiver?.isIdle !== false;
   }
 
-  /** See `NodeReport.snapshotActivity`. */
+  /** Describes, for operators, a snapshot that is being taken, received or loaded; undefined if there is none. */
   get activity(): string | undefined {
     return this.#receiver?.activity ?? (this.#taking === undefined ? undefined : PREPARING);
   }
@@ -138,7 +138,7 @@ export class Snapshots {
     return { ...(await preparation.check({ index, term, bytes })), adopt: () => undefined };
   }
 
-  /** The core restarts, and a repair may replace the stored snapshots. Call this only while {@link isIdle}. */
+  /** Forgets the snapshots before the core restarts, as a repair may replace them. Call it only if {@link isIdle}. */
   reset(): void {
     const error = new SnapshotError("no snapshot can be taken: the node repairs its disk");
     for (const { reject } of this.#demands.splice(0)) reject(error);
@@ -158,7 +158,7 @@ export class Snapshots {
     this.#schedule.starts(this.#older, grown, this.#context.now());
   }
 
-  /** This many bytes of entries were appended. */
+  /** Records that this many bytes of entries were appended. */
   appended(bytes: number): void {
     this.#schedule.appended(bytes, this.#context.now());
   }
@@ -225,12 +225,12 @@ export class Snapshots {
       });
   }
 
-  /** See {@link SnapshotStore.prefetch}. */
+  /** Gets bytes of a snapshot ready to be read without waiting for the disk: see {@link SnapshotStore.prefetch}. */
   prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
     return this.#options.store?.prefetch?.(index, offset, length);
   }
 
-  /** Effect: a piece of the newest snapshot, for a follower. */
+  /** Handles the core's effect that reads a piece of the newest snapshot for a follower. */
   readChunk(index: number, offset: number, into: Uint8Array, witness: boolean): number {
     const { store } = this.#options;
     const newest = this.#newest;
@@ -241,7 +241,7 @@ export class Snapshots {
     return piece.length;
   }
 
-  /** Effect: a chunk from the leader. Returns 0 if it was accepted. */
+  /** Handles the core's effect that writes a chunk from the leader. Returns 0 if it was accepted. */
   writeChunk(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
     const takes = isRestorable(this.#options.machine) || this.#isWitness();
     if (this.#receiver !== undefined && takes) return this.#receiver.write(index, term, offset, bytes, last);
@@ -253,7 +253,7 @@ export class Snapshots {
     return CHUNK_REFUSED;
   }
 
-  /** The node stops. */
+  /** Rejects the pending requests for a snapshot, and closes the store. */
   async close(error: RaftError): Promise<void> {
     this.#isClosed = true;
     for (const { reject } of this.#demands.splice(0)) reject(error);
@@ -311,7 +311,7 @@ export class Snapshots {
     return status;
   }
 
-  /** Takes one. It contains the state as of `index`, although the node continues while it is written. */
+  /** Takes a snapshot. It contains the state as of `index`, although the node continues while it is written. */
   async #take(store: SnapshotStore, index: number, term: number): Promise<SnapshotInfo> {
     const { core } = this.#context;
     const { configuration } = core;
@@ -391,8 +391,9 @@ export class Snapshots {
     this.#context.fail(`the state machine cannot be restored from the leader's snapshot of index ${index}`, error);
   }
 
-  /** A snapshot from the leader is durable. It replaces the state, unless the log has caught up on its own. Called as
-   * an input. */
+  /**
+   * Installs a leader's durable snapshot, as an input. It replaces the state, unless the log has caught up by itself.
+   */
   #install(store: SnapshotStore, snapshot: PreparedSnapshot): number {
     const { index, term, configuration } = snapshot;
     const { core } = this.#context;
@@ -419,13 +420,13 @@ export class Snapshots {
     return status;
   }
 
-  /** Keeps only these fields: a prepared snapshot would keep its state in memory. */
+  /** Makes a snapshot the newest. Only these fields are kept: a prepared snapshot would keep its state in memory. */
   #adopt({ bytes, configuration, index, term }: KeptSnapshot, older: number): void {
     this.#older = older;
     this.#newest = { index, term, bytes, configuration };
   }
 
-  /** Removes all but the newest two. */
+  /** Removes all snapshots but the newest two. */
   async #removeOthers(store: SnapshotStore): Promise<void> {
     for (const index of [...this.#stored]) await this.#removeUnneeded(store, index);
   }
@@ -443,7 +444,7 @@ export class Snapshots {
     }
   }
 
-  /** A witness needs no such method, and a node that joins does not know yet whether it is one. */
+  /** Emits a notice that the machine lacks `snapshot()`, once the node is known to be a member and no witness. */
   #tellOfMissingMethod(): void {
     const { core, id } = this.#context;
     if (core.rolesOf(id) === 0) return;
