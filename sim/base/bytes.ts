@@ -20,7 +20,7 @@ export function joinBytes(pieces: Iterable<Uint8Array>): Uint8Array {
   return bytes;
 }
 
-/** Base64. */
+/** Encodes bytes as base64. */
 export function toText(bytes: Uint8Array): string {
   let characters = "";
   for (let at = 0; at < bytes.length; at += CHUNK) {
@@ -29,7 +29,7 @@ export function toText(bytes: Uint8Array): string {
   return btoa(characters);
 }
 
-/** The bytes of base64. */
+/** Decodes base64 into bytes. */
 export function toBytes(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }

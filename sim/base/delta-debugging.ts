@@ -14,7 +14,7 @@
 export interface Outcome<Trace> {
   /** The steps that the replay really took. */
   readonly trace: Trace;
-  /** In the unit of the limit for all replays. */
+  /** The cost of the replay, in the unit of `maxCost`. */
   readonly cost: number;
 }
 
@@ -56,7 +56,7 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
 
   abstract search(): Search<Trace>;
   protected abstract partsOf(trace: Trace): readonly Part[];
-  /** The trace that is left, with these parts instead. */
+  /** The current trace, with these parts in place of its own. */
   protected abstract withParts(parts: readonly Part[]): Trace;
 
   get result(): Shrunk<Trace> {
@@ -76,7 +76,7 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
     return this.#cost >= this.options.maxCost;
   }
 
-  /** Continues with a candidate's result if it breaks the same rule and is not longer than allowed. */
+  /** Replays a candidate, and continues with its result if that breaks the same rule and is not too long. */
   protected *accepts(candidate: Trace, longest = this.length): Search<Trace, boolean> {
     if (this.isSpent) return false;
     this.#replays++;
@@ -140,13 +140,13 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
   }
 }
 
-/** Takes a search to its end. */
+/** Runs a search to its end, with a synchronous replay. */
 export function runSearch<Trace>(search: Search<Trace>, replay: (candidate: Trace) => Outcome<Trace>): void {
   let asked = search.next();
   while (asked.done !== true) asked = search.next(replay(asked.value));
 }
 
-/** Takes a search to its end. */
+/** Runs a search to its end, with an asynchronous replay. */
 export async function runSearchAsync<Trace>(
   search: Search<Trace>,
   replay: (candidate: Trace) => Promise<Outcome<Trace>>,

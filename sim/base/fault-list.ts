@@ -15,7 +15,7 @@ export interface FaultWords<Fault extends string> {
   readonly faults: readonly Fault[];
   /** Sets by name, in order of preference for formatting a mix. */
   readonly sets: Readonly<Record<string, readonly Fault[]>>;
-  /** Says that there is no such fault, and lists those that exist. */
+  /** The error message for an unknown fault, which lists those that exist. */
   readonly unknown: (name: string) => string;
   /** Faults without a factor, because they have no rate. */
   readonly rateless?: readonly Fault[];

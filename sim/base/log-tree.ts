@@ -16,7 +16,7 @@ import type { Report } from "./violation.js";
 export const EMPTY_LOG = 0;
 
 const FIRST_CAPACITY = 1024;
-/** Replaces the term of an entry whose name was released: no entry has this term. */
+/** The term of a lost entry, whose index and term another entry may now have. No real entry has this term. */
 const FORGOTTEN = -1;
 
 function at(list: Int32Array | Float64Array, position: number): number {
@@ -37,10 +37,10 @@ export class LogTree {
   #parents = new Int32Array(FIRST_CAPACITY);
   #kinds = new Int32Array(FIRST_CAPACITY);
   #configurations = new Int32Array(FIRST_CAPACITY);
-  /** Where the entry begins in `#words`, in words. */
+  /** Where each entry begins in `#words`, in words. */
   #starts = new Int32Array(FIRST_CAPACITY);
   #lengths = new Int32Array(FIRST_CAPACITY);
-  /** Another entry with the same index; 0 if there is none. */
+  /** For each entry, the next one with the same index; 0 if there is none. */
   #siblings = new Int32Array(FIRST_CAPACITY);
   /** The newest entry of each index. */
   #heads = new Int32Array(FIRST_CAPACITY);
@@ -86,7 +86,7 @@ export class LogTree {
     return walked === id;
   }
 
-  /** "index/term", for people. */
+  /** An entry as text for people: "index/term". */
   describe(id: number): string {
     return `${this.index(id)}/${this.term(id)}`;
   }
@@ -123,7 +123,7 @@ export class LogTree {
     return id;
   }
 
-  /** Marks the log up to `id` in `path`, from the beginning. */
+  /** Makes `path` the log that ends with the entry `id`. */
   trace(id: number, path: LogPath): void {
     const ids: number[] = [];
     let walked = id;
@@ -163,7 +163,7 @@ export class LogTree {
     return id;
   }
 
-  /** Releases the name of a lost entry that only its author has seen, so that another entry can get it. */
+  /** Frees the index and term of a lost entry that only its author has seen, so that another entry can have them. */
   forget(id: number): void {
     this.#terms[id] = FORGOTTEN;
   }
@@ -237,7 +237,7 @@ export class LogPath {
   truncate(from: number): void {
     this.#last = Math.min(this.#last, from - 1);
   }
-  /** Becomes equal to `other`, which is already equal below `from`. */
+  /** Makes this log equal to `other`. The two must already be equal below `from`. */
   copyFrom(other: LogPath, from: number): void {
     this.truncate(from);
     while (this.#last < other.last) this.push(other.at(this.#last + 1));
