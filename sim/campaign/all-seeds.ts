@@ -14,7 +14,7 @@ export interface SeedsOptions {
   readonly seed: number;
   /** Seeds to run, at most. A campaign that ends because of this has the same result on every machine. */
   readonly runs: number;
-  /** Time limit. */
+  /** The time limit, in minutes. */
   readonly minutes: number;
   /** Number of workers; a single one runs in this thread. */
   readonly jobs: number;
@@ -30,7 +30,7 @@ export interface WorkerStart {
 /** The result of all seeds. */
 export interface AllSeeds<Tally> {
   readonly tally: Tally;
-  /** By seed. */
+  /** The failed seeds, sorted by seed. */
   readonly failures: readonly Failure[];
   readonly wallMs: number;
   /** Workers that were lost for good, and why. */

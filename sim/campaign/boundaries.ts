@@ -26,16 +26,16 @@ import { recordRun } from "../trace/record.js";
 import { Replay } from "../trace/replay.js";
 import type { Trace } from "../trace/trace.js";
 
-/** How often each action is drawn by default: so that much happens in few steps. */
+/** The default weights of the actions, chosen so that much happens in few steps. */
 export const DENSE_WEIGHTS: Weights = { ...WEIGHTS, snapshot: 40, time: 90, membership: 8, transfer: 6 };
 /** Number of failures after which the search ends, by default. */
 const MAX_FAILURES = 8;
 /** If a kind of effect occurs in at most this many flushes, none of them is left out. */
 const FEW = 8;
-/** How many of the writes in flight a disk keeps if it keeps some, exclusive, and how many entries of the next one. */
+/** Exclusive bounds on what a crashing disk keeps: writes in flight, and entries of the next write. */
 const MAX_KEPT = 4;
 const MAX_TORN = 4;
-/** Stands for all writes in flight. */
+/** The number of kept writes that stands for all writes in flight. */
 const ALL = 1 << 16;
 
 export interface BoundaryOptions extends Omit<SimulationOptions, "liveness" | "tap"> {
@@ -58,7 +58,7 @@ export interface BoundaryFailure {
   readonly effects: number;
   readonly rule: string;
   readonly detail: string;
-  /** The command that repeats it. */
+  /** The trace that repeats the failure. */
   readonly trace: Trace;
 }
 
@@ -67,7 +67,7 @@ export interface BoundaryReport {
   readonly core: string;
   /** Number of steps of the recorded run. */
   readonly steps: number;
-  /** How many of them had a node that emitted effects and died. */
+  /** The number of steps in which a node emitted effects and was crashed. */
   flushes: number;
   /** Number of crashes. */
   boundaries: number;
@@ -122,7 +122,7 @@ interface Flush {
   readonly step: number;
   readonly node: number;
   readonly effects: number;
-  /** Each kind among them, once. */
+  /** The distinct kinds of the effects. */
   readonly kinds: readonly EffectKind[];
 }
 

@@ -21,7 +21,7 @@ export interface CampaignResult extends Tally {
   readonly wallMs: number;
   readonly actionsPerSecond: number;
   readonly eventsPerSecond: number;
-  /** By seed. */
+  /** The failed seeds, sorted by seed. */
   readonly failures: readonly Failure[];
   /** Workers that were lost for good, and why. */
   readonly troubles: readonly string[];

@@ -1,4 +1,4 @@
-/** The simulator of the core, as campaigns use it: each seed stands for a swarm of its own, and some for a timed run too. */
+/** The core's simulator for campaigns. Each seed draws its own mix of faults, and some have a timed run too. */
 
 import type { Verdict } from "../core-world/checks/verdict.js";
 import { runSimulation } from "../core-world/run.js";

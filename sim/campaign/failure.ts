@@ -3,7 +3,7 @@
 import { inspect } from "node:util";
 import type { Broken, Recorder } from "./simulator.js";
 
-/** Replaces the name of the rule if a run ends with any other error, which is a bug in the simulator or in a host. */
+/** The rule name of a run that ends with any other error, which is a bug in the simulator or in a host. */
 export const SIMULATOR_ERROR = "error of the simulator";
 
 export interface Failure {
@@ -20,11 +20,11 @@ export interface Failure {
   /** The trace as a file, shrunk as far as possible, and its diagram; null if there is none. */
   readonly trace: string | null;
   readonly diagram: string | null;
-  /** The steps that failed, with their errors: recording, shrinking or drawing it. */
+  /** The errors that occurred while the failure was recorded, shrunk or drawn. */
   readonly troubles: readonly string[];
 }
 
-/** A run that broke a rule: recorded, shrunk and drawn, as far as possible. */
+/** The failure of a run that broke a rule: recorded, shrunk and drawn, as far as possible. */
 export async function brokenRun<Trace>(seed: number, broken: Broken, recorder: Recorder<Trace>): Promise<Failure> {
   if (broken.timedSeed !== undefined) return failureWithoutTrace(seed, broken);
   const troubles: string[] = [];
@@ -51,7 +51,7 @@ export async function brokenRun<Trace>(seed: number, broken: Broken, recorder: R
   };
 }
 
-/** A run that ended with an error has no end that a trace could repeat. */
+/** The failure of a run that ended with an error. It has no trace. */
 export function brokenSimulator(seed: number, error: unknown): Failure {
   return failureWithoutTrace(seed, { rule: SIMULATOR_ERROR, detail: inspect(error) });
 }

@@ -18,25 +18,24 @@ interface Mix {
   readonly nodes: readonly number[];
   readonly memberships: readonly Membership[];
   readonly capacities: readonly Capacity[];
-  /** Actions. */
+  /** The number of actions in a run. */
   readonly steps: number;
   /** Whether there are also clients with sessions, whose table makes snapshots many chunks long. Default false. */
   readonly sessions?: boolean;
 }
 
-/** Timeouts with so little jitter that only the clocks decide who is first. */
+/** A capacity whose timeouts have so little jitter that only the clocks decide which node campaigns first. */
 const PUNCTUAL = { ...ROOMY_CAPACITY, electionJitter: 5 };
-/** One entry per message, so that logs take many messages to become equal. Fewer heartbeats, so that timeouts come
- * soon. */
+/** A capacity with one entry per message, so logs converge slowly, and fewer heartbeats, so timeouts come soon. */
 const STEP_BY_STEP = { ...TINY_CAPACITY, inflightMessages: 1, keepEntries: 1000, heartbeat: 40 };
-/** Elections take few actions. */
+/** A capacity with which elections take few actions. */
 const HASTY = { ...TINY_CAPACITY, heartbeat: 40 };
-/** The smallest possible windows: a node that misses a moment needs a snapshot, or entries that only the disk has. */
+/** A capacity with the smallest windows: a node that lags a little needs a snapshot, or entries from the disk. */
 const SNUG = { ...HASTY, windowEntries: 16, windowBytes: 512 };
 
 /** The mixes, by their subject. */
 const MIXES = {
-  /** Leaders are cut off, notice it late, and get reads by round. */
+  /** Leaders are cut off, notice it late, and get ReadIndex reads. */
   "stale reads": {
     faults: ["alone", "query", "drift", "timer"],
     weights: { heal: 3, query: 20, leaderQuery: 300, time: 120, alone: 8, drift: 6, timer: 40 },
@@ -197,7 +196,7 @@ const MIXES = {
     capacities: [HASTY],
     steps: 20_000,
   },
-  /** Groups rest whenever there is nothing to do, which is often. */
+  /** Groups become quiescent whenever there is nothing to do, which is often. */
   resting: {
     faults: ["alone", "drop", "crash", "timer", "query", "transfer", "durability"],
     weights: { propose: 20, time: 200, drop: 10, alone: 4, crash: 4, restart: 40, query: 10, leaderQuery: 10 },
@@ -303,7 +302,7 @@ const MIXES = {
     ],
     steps: 6000,
   },
-  /** Followers ask for reads by round while clocks break the bound that leases rely on. */
+  /** Followers ask for ReadIndex reads while clocks break the bound that leases rely on. */
   "strict reads": {
     faults: ["halves", "query", "drift"],
     weights: { halves: 12, heal: 6, query: 300, time: 100, drift: 30, propose: 200, deliver: 2000 },
@@ -315,7 +314,7 @@ const MIXES = {
 } as const satisfies Readonly<Record<string, Mix>>;
 
 export type MixName = keyof typeof MIXES;
-/** Their names, in the order of their rotation. */
+/** The names of the mixes, in the order of their rotation. */
 export const MIX_NAMES = Object.keys(MIXES) as MixName[];
 
 /** A run of a mix. The seed draws what the mix leaves open. Membership and capacity are fixed, so the run draws

@@ -7,9 +7,9 @@ import type { SettingsOptions } from "../core-world/settings.js";
 import { drawMix, MIX_NAMES } from "./mixes.js";
 import { generatorOf } from "./swarm.js";
 
-/** Nodes of runs of usual faults, in rotation. */
+/** The cluster sizes of the runs with the usual faults, in rotation. */
 const NODES = [3, 5, 4, 3, 7] as const;
-/** Actions of such a run: enough for snapshots, membership changes and full windows. */
+/** The actions of a run with the usual faults: enough for snapshots, membership changes and full windows. */
 const STEPS = 20_000;
 
 /** A run, and its name in reports. */
@@ -18,7 +18,7 @@ export interface MutantRun {
   readonly options: SettingsOptions;
 }
 
-/** This many runs, the same ones each time. */
+/** Yields `count` runs for a mutant, the same ones each time. */
 export function* mutantRuns(count: number): Generator<MutantRun> {
   const period = MIX_NAMES.length + 1;
   for (let i = 0; i < count; i++) {

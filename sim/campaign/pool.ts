@@ -2,7 +2,7 @@
 
 import { Worker } from "node:worker_threads";
 
-/** Most workers. */
+/** The maximum number of worker threads. */
 export const MAX_JOBS = 64;
 
 export interface Pool<Report> {
@@ -15,7 +15,7 @@ export interface Pool<Report> {
   /** Stops all workers at once. */
   readonly signal?: AbortSignal;
   /**
-   * A worker has ended with an error, or because it ran out of memory.
+   * Called when a worker has ended with an error, or ran out of memory.
    * @returns whether a new one replaces it
    */
   onDeath(worker: number, error: unknown): boolean;

@@ -26,7 +26,7 @@ export function sharedWords(workers: number): SharedArrayBuffer {
   return new SharedArrayBuffer((Shared.AT_WORK + workers) * Int32Array.BYTES_PER_ELEMENT);
 }
 
-/** Seeds that no other worker takes. */
+/** Takes seeds from the shared queue, so that no other worker runs them. */
 export function* takeSeeds({ deadline, runs, seed, shared, worker }: SeedsTask): Generator<number> {
   const words = new Int32Array(shared);
   while (Date.now() < deadline && Atomics.load(words, Shared.FAILURES) < MAX_FAILURES) {
@@ -43,7 +43,7 @@ export function areSeedsLeft({ runs, shared }: SeedsTask): boolean {
   return Atomics.load(new Int32Array(shared), Shared.NEXT) < runs;
 }
 
-/** A seed failed. */
+/** Counts a failed seed in the memory that the workers share. */
 export function countFailure({ shared }: SeedsTask): void {
   Atomics.add(new Int32Array(shared), Shared.FAILURES, 1);
 }

@@ -10,15 +10,15 @@ export interface Broken {
   readonly rule: string;
   /** The facts that contradict the rule, and the last actions. */
   readonly detail: string;
-  /** The seed of the timed run that broke it, if it was one. Such a run has no trace. */
+  /** The seed of the timed run that broke the rule, if it was one. Such a run has no trace. */
   readonly timedSeed?: number;
 }
 
-/** The part of a run that can be repeated: a trace, which is a list of steps or of faults. */
+/** Records, shrinks and draws traces: the lists of steps or faults that repeat a run. */
 export interface Recorder<Trace> {
   /** Records the run of a seed. */
   record(seed: number): Trace | Promise<Trace>;
-  /** Returns as few of the steps or faults as still break the same rule. */
+  /** Shrinks a trace to as few steps or faults as still break the same rule. */
   shrink(trace: Trace): Trace | Promise<Trace>;
   draw(trace: Trace): readonly string[] | Promise<readonly string[]>;
   /** How many steps or faults a trace has. */

@@ -22,36 +22,35 @@ const NODES = [1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 5, 6, 7, 7];
 const STEPS = { least: 500, most: 20_000 } as const;
 /** Usual kinds of faults stay with a chance of 1 to CHANCES out of CHANCES. */
 const CHANCES = 4;
-/** Every second run has none of the rarer faults; in the others, each one has a chance of 1 to MAX_RARER out of
- * these. */
+/** Half of the runs have no rare faults. In the others, each has a chance of 1 to MAX_RARER in this number. */
 const RARER_CHANCES = 10;
 const MAX_RARER = 4;
 /** One run in this many has clients with sessions. */
 const SESSIONS = 3;
-/** The factors for weights. */
+/** The factors from which each action's weight multiplier is drawn. */
 const FACTORS = [0.25, 1, 1, 4];
 /** Multipliers for the actions that a run needs to make progress: with fewer of them, nothing happens until faults
  * stop. */
 const DRIVING_FACTORS = [1, 1, 2, 4];
-/** An additional multiplier in larger clusters, whose nodes send each other more. */
+/** From this cluster size on, actions that make progress get a further multiplier: nodes send each other more. */
 const MANY_NODES = 4;
 const MORE_DRIVING = 2;
-/** If time passes faster than messages arrive, nobody is elected. */
+/** The multipliers for the passing of time. If it passes faster than messages arrive, nobody is elected. */
 const TIME_FACTORS = [0.25, 0.5, 1, 1, 2];
 const DRIVING: readonly Draw[] = ["deliver", "durable", "restart", "heal"];
-/** Most reads go to nodes that believe they lead; others refuse them, or ask a leader. */
+/** The weights in swarm runs. Most reads go to nodes that believe they lead, since others refuse or forward them. */
 const SWARM_WEIGHTS: Weights = { ...WEIGHTS, query: 20, leaderQuery: 60 };
 /** One seed in this many uses a mix that concentrates on one thing. */
 const FOCUSED = 3;
-/** Entries kept after a snapshot. */
+/** The choices for the number of entries kept after a snapshot. */
 const KEPT = [0, 0, 5, 40, 1000];
 /** How far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 0, 50, 200];
-/** Rounds after which a group quiesces. */
+/** The choices for the number of idle rounds after which a group quiesces. */
 const QUIESCE_ROUNDS = [0, 0, 0, 1, 3];
 const HEARTBEATS = [10, 10, 30];
 const INFLIGHT = [1, 2, 3, 16];
-/** Of that generator. */
+/** Mixed into the seed of the generator that draws a run's settings. */
 const SALT = 0x5bd1e995;
 
 /** The run that a campaign does for a seed. */

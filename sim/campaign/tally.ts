@@ -5,7 +5,7 @@ import type { TimedResult } from "../core-world/timed/run.js";
 import { nameOfExperiment, nameOfMix } from "./probes.js";
 import { mixOf } from "./swarm.js";
 
-/** With fewer entries than this, a run counts as inert. */
+/** A run that commits fewer entries than this counts as inert. */
 const MIN_COMMITS = 5;
 
 /** Sums over runs. */
@@ -37,7 +37,6 @@ export function emptyTally(): Tally {
   return { ...sums, faults: {}, probes: {}, allowed: {}, slowestRecovery: 0 };
 }
 
-/** Adds a run. */
 export function addRun(tally: Tally, result: SimulationResult): void {
   const faults = { ...result.injected };
   const { answered, commits, elections, events, nodes, probes, recovery, steps: actions } = result;
