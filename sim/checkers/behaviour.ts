@@ -17,7 +17,7 @@ export class PreVote {
   constructor(readonly report: Report) {}
 
   /**
-   * A timer fired, and the node's term is higher than before.
+   * Checks a node whose term has risen when a timer fired.
    * @param sets the sets of voters of the configuration in force
    */
   raisesByTimer(node: number, term: number, sets: readonly (readonly number[])[]): void {
@@ -37,7 +37,7 @@ export class PreVote {
  * request of its candidate, so it is checked by when that one came.
  */
 export class LeaderStickiness {
-  /** By node: when it heard from a leader or started, by its clock, and its election timeout; both in ms. */
+  /** By node, in ms: when it last heard from a leader or started, by its clock; and its election timeout. */
   readonly #heard: number[] = [];
   readonly #timeouts: number[] = [];
   /** By node, and by candidate: whether the node was sticky when the latest request for a pre-vote came. */
@@ -50,27 +50,24 @@ export class LeaderStickiness {
     this.#refuses[node] = [];
   }
 
-  /** The node accepts an Append or a chunk of a snapshot from a leader. */
+  /** Records that a node accepts an Append, or a chunk of a snapshot, from a leader. */
   hears(node: number, now: number): void {
     this.#heard[node] = now;
   }
 
-  /** The node receives a request for a pre-vote; `handsOver` if the request says that the leader wants the election. */
+  /** Records that a node gets a pre-vote request; `handsOver` if the request is part of a leadership transfer. */
   asksForPreVote(node: number, candidate: number, now: number, handsOver: boolean): void {
     const refuses = this.#refuses[node];
     if (refuses !== undefined) refuses[candidate] = !handsOver && this.#isSticky(node, now);
   }
 
-  /**
-   * The node receives a request for its vote, which does not say that the leader wants the election, and its term
-   * changes.
-   */
+  /** Checks a node that adopts the term of a vote request which is not part of a leadership transfer. */
   takesOver(node: number, candidate: number, now: number, term: number): void {
     if (!this.#isSticky(node, now)) return;
     this.report("loyalty", `node ${node} has just heard from a leader, and takes over term ${term} of ${candidate}`);
   }
 
-  /** A granted pre-vote leaves the node. */
+  /** Checks a node that sends a granted pre-vote. */
   grantsPreVote(node: number, candidate: number): void {
     if (this.#refuses[node]?.[candidate] !== true) return;
     this.report("loyalty", `node ${node} had just heard from a leader, and grants ${candidate} a pre-vote`);
@@ -87,14 +84,14 @@ export const Loyalty = LeaderStickiness;
 export type Loyalty = LeaderStickiness;
 
 /**
- * One leader's snapshot (thesis 5): the node is in the same term when it takes the first chunk and any later one. A
- * term has one leader, and the snapshots of two leaders may differ in their bytes. Nothing of an incoming snapshot
- * outlives a crash.
+ * A snapshot comes from one leader (thesis 5): a node is in the same term when it takes the first chunk and any later
+ * one. A term has one leader, and the snapshots of two leaders may differ in their bytes. Nothing of an incoming
+ * snapshot outlives a crash.
  */
 export class ChunksOfOneLeader {
   constructor(readonly report: Report) {}
 
-  /** The node, now in a term, continues the incoming snapshot that began in another term, or in the same one. */
+  /** Checks a node that, in `term`, continues to receive a snapshot that it began in the term `begun`. */
   continues(node: number, begun: number, term: number): void {
     if (term === begun) return;
     this.report("chunks", `node ${node} continues in term ${term} an image that began in term ${begun}`);
@@ -112,10 +109,7 @@ export class Compaction {
   readonly #installed: number[] = [];
   constructor(readonly report: Report) {}
 
-  /**
-   * Snapshots installed before a restart no longer count: the node finds at its start what was compacted, or compacts
-   * by itself.
-   */
+  /** Forgets the snapshots that a node installed before its restart. It finds at its start what was compacted. */
   restarts(node: number): void {
     this.#installed[node] = 0;
   }
@@ -125,8 +119,8 @@ export class Compaction {
   }
 
   /**
-   * The node removes its entries up to the index.
-   * @param snapshot the newest durable one: the index that it covers, and its last entry
+   * Checks a node that removes its entries up to `index`.
+   * @param snapshot the newest durable snapshot: the index that it covers, and its last entry
    * @param log as written to the disk, durable or not
    * @param keep how many entries up to the snapshot's index are kept
    */
@@ -160,7 +154,7 @@ export type VoterSets = readonly [incoming: readonly number[], outgoing: readonl
 export class VoterChanges {
   constructor(readonly report: Report) {}
 
-  /** The node, which leads, appends a configuration. */
+  /** Checks a configuration that a leader appends against the previous one. */
   appends(node: number, index: number, [from, leaving]: VoterSets, [to, outgoing]: VoterSets): void {
     const isFromJoint = leaving.length > 0;
     const isToJoint = outgoing.length > 0;
@@ -171,7 +165,7 @@ export class VoterChanges {
   }
 }
 
-/** How many are in only one of the two lists. */
+/** How many ids are in only one of the two lists. */
 function differenceOf(some: readonly number[], others: readonly number[]): number {
   const missing = (from: readonly number[], to: readonly number[]) => from.filter((id) => !to.includes(id)).length;
   return missing(some, others) + missing(others, some);
@@ -191,8 +185,7 @@ export class RemovedLeadersLeave {
   constructor(readonly report: Report) {}
 
   /**
-   * The node leads, has emitted all its effects, and knows that its configuration, in the entry at `index`, is
-   * committed.
+   * Checks a leader that has emitted all its effects, and knows that its configuration at `index` is committed.
    * @param sets the sets of voters of that configuration
    * @param promotes whether it has a learner that is to be promoted; asked only of a leader that is not a voter
    */

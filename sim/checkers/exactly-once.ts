@@ -37,10 +37,7 @@ export class ExactlyOnce {
 
   constructor(readonly report: Report) {}
 
-  /**
-   * A node got a result for an entry with a command; `executed` says whether the machine inside the sessions received
-   * it.
-   */
+  /** Checks a node's result for a command's entry. `executed` says whether the machine inside the sessions got it. */
   takes(node: number, index: number, command: CommandName, executed: boolean, response: SessionResponse<number>): void {
     const told = describe(response);
     const known = this.#outcomes.get(index);
@@ -53,7 +50,7 @@ export class ExactlyOnce {
     else if (response.kind === "applied") this.#repeats(node, command, response.result);
   }
 
-  /** A client received a result. */
+  /** Checks the result that a client received for a command. */
   acknowledged(command: CommandName, result: number): void {
     const execution = this.#executions.get(nameOf(command));
     if (execution?.result === result) return;

@@ -56,7 +56,7 @@ export class History {
     return this.#operations;
   }
 
-  /** A client requests something. */
+  /** Records that a client begins an operation. */
   begin(client: number, call: Call & { readonly key: string }): OperationHandle {
     const handle = this.#operations.length;
     this.#operations.push({ ...call, client, invoked: this.#tick(), returned: null, outcome: "unknown" });
@@ -64,17 +64,17 @@ export class History {
     return handle;
   }
 
-  /** The operation took effect, with this result. */
+  /** Records that an operation took effect, with this result. */
   ok(handle: OperationHandle, result: Result = null): void {
     this.#end(handle, { outcome: "ok", returned: this.#tick(), result });
   }
 
-  /** The operation did not take effect and never will. */
+  /** Records that an operation did not take effect and never will. */
   failed(handle: OperationHandle): void {
     this.#end(handle, { outcome: "failed", returned: this.#tick() });
   }
 
-  /** The client gave up: the operation may have taken effect, may do so later, or never will. */
+  /** Records that the client gave up: the operation may have taken effect, may do so later, or never will. */
   unknown(handle: OperationHandle): void {
     this.#end(handle, { outcome: "unknown", returned: this.#tick() });
   }
@@ -136,7 +136,7 @@ const operationSchema = v.intersect([
 ]);
 
 /**
- * One JSON object a line, in the order given; every line ends in a newline.
+ * Formats operations as one JSON object a line, in the order given. Every line ends in a newline.
  * @example
  * writeFileSync("history.jsonl", toJsonLines(history.operations));
  */

@@ -26,7 +26,7 @@ export class ElectionSafety {
     return this.#leaders.get(term) ?? 0;
   }
 
-  /** The node leads in the term. True the first time. */
+  /** Records and checks that a node leads in a term. Returns true the first time. */
   leads(node: number, term: number): boolean {
     const known = this.#leaders.get(term);
     if (known === node) return false;
@@ -35,7 +35,7 @@ export class ElectionSafety {
     return true;
   }
 
-  /** The node led in terms above this one, and a crash undid them before any other node saw them. */
+  /** Forgets the terms above `above` in which a node led, because a crash undid them before another node saw them. */
   forget(node: number, above: number): void {
     for (const [term, leader] of this.#leaders) if (leader === node && term > above) this.#leaders.delete(term);
   }
@@ -67,7 +67,7 @@ export class CommittedLog {
   termAt(index: number): number {
     return this.#terms[index] ?? 0;
   }
-  /** The log is committed up to `tip`, which continues what was committed before. */
+  /** Extends the committed log up to the entry `tip`, which a leader of `term` has committed. */
   extend(tip: number, term: number): void {
     const ids: number[] = [];
     for (let id = tip; this.#tree.index(id) > this.path.last; id = this.#tree.parent(id)) ids.push(id);
@@ -76,7 +76,7 @@ export class CommittedLog {
       this.#terms.push(term);
     }
   }
-  /** A leader of this term also committed the entries up to `index`; a later leader may have done so first. */
+  /** Records that a leader of `term` also committed the entries up to `index`. A later one may have been first. */
   confirm(index: number, term: number): void {
     for (let i = index; this.termAt(i) > term; i--) this.#terms[i] = term;
   }
@@ -104,12 +104,12 @@ export class LeaderCompleteness {
     this.#highestTerm = Math.max(this.#highestTerm, term);
   }
 
-  /** The node led in terms above this one, and a crash undid them before any other node saw them. */
+  /** Forgets the terms above `above` in which a node led, because a crash undid them before another node saw them. */
   forget(node: number, above: number): void {
     this.#elected = this.#elected.filter((leader) => leader.node !== node || leader.term <= above);
   }
 
-  /** The entry was committed in the term, perhaps after a leader of a later one was elected. */
+  /** Checks an entry that was committed in `term` against the leaders of later terms that are already elected. */
   commits(term: number, id: number): void {
     if (term >= this.#highestTerm) return;
     for (const leader of this.#elected) {
@@ -136,7 +136,7 @@ export class StateMachineSafety {
     readonly committed: CommittedLog,
   ) {}
 
-  /** The node considers `index` committed, and its log has the entry `id` there. */
+  /** Checks a node that considers `index` committed, and has the entry `id` there. */
   holdsCommitted(node: number, index: number, id: number): void {
     if (index > this.committed.last) {
       this.report("state machine safety", `node ${node} holds ${index} as committed, which no leader committed`);
@@ -148,7 +148,7 @@ export class StateMachineSafety {
     }
   }
 
-  /** The node, which was already in the term, removes the entries of its log from `from` on; the first one is `id`. */
+  /** Checks a node in `term` that removes its entries from `from` on, of which the first is `id`. */
   truncates(node: number, term: number, from: number, id: number): void {
     const { committed } = this;
     if (id === EMPTY_LOG || from > committed.last || committed.path.at(from) !== id) return;
@@ -198,7 +198,7 @@ export class Monotonic {
   readonly #applied: number[] = [];
   constructor(readonly report: Report) {}
 
-  /** The node starts with the term on its disk. */
+  /** Resets a node's counters at its start, with the term on its disk. */
   restarts(node: number, term: number): void {
     this.#terms[node] = term;
     this.#commits[node] = 0;
@@ -259,7 +259,7 @@ export class CommitQuorum {
     );
   }
 
-  /** A set in which no majority has the entry on disk; undefined if there is none. */
+  /** A set of voters in which no majority has the entry on disk; undefined if there is none. */
   #lacking(
     id: number,
     term: number,
@@ -283,7 +283,7 @@ export class OneVoteATerm {
   readonly #votes: number[] = [];
   constructor(readonly report: Report) {}
 
-  /** A granted vote, or the node's own request for votes, leaves the node. */
+  /** Checks a node that sends a granted vote, or its own request for votes. */
   gives(node: number, term: number, candidate: number): void {
     const lastTerm = this.#terms[node] ?? 0;
     const last = this.#votes[node] ?? 0;
@@ -295,7 +295,7 @@ export class OneVoteATerm {
     this.#votes[node] = candidate;
   }
 
-  /** The node writes a hard state in place of another. */
+  /** Checks a hard state that a node writes against its previous one. */
   saves(node: number, term: number, vote: number, termBefore: number, voteBefore: number): void {
     if (term < termBefore || (term === termBefore && voteBefore !== 0 && vote !== voteBefore)) {
       const change = `(${termBefore}, ${voteBefore}) with (${term}, ${vote})`;
@@ -310,14 +310,14 @@ export class OneVoteATerm {
 export class DurableBeforeSent {
   constructor(readonly report: Report) {}
 
-  /** A message that contains its sender's term leaves. */
+  /** Checks that the term in a message that a node sends is durable. */
   showsTerm(node: number, term: number, durableTerm: number): void {
     if (term > durableTerm) {
       this.report("durable before sent", `node ${node} shows term ${term}, and term ${durableTerm} is durable`);
     }
   }
 
-  /** A granted vote, or the node's own request for votes, leaves. */
+  /** Checks that a vote that a node grants, or its own candidacy, is durable when the message is sent. */
   showsVote(node: number, term: number, vote: number, durableTerm: number, durableVote: number): void {
     if (term !== durableTerm || vote !== durableVote) {
       const both = `vote (${term}, ${vote}), and (${durableTerm}, ${durableVote}) is durable`;
@@ -325,7 +325,7 @@ export class DurableBeforeSent {
     }
   }
 
-  /** An acknowledgement of all entries up to `match` leaves. */
+  /** Checks that the entries up to `match` are durable when a node acknowledges them. */
   acknowledges(node: number, match: number, durable: number): void {
     if (match > durable) {
       this.report("durable before sent", `node ${node} acknowledges ${match}, and ${durable} is durable`);
@@ -355,7 +355,7 @@ export class SnapshotsAgree {
   readonly #images = new Map<number, Uint8Array>();
   constructor(readonly report: Report) {}
 
-  /** A node saves or installs a snapshot of the state at the index. */
+  /** Checks a snapshot that a node saves or installs against the others at the same index. */
   takes(node: number, index: number, image: Uint8Array): void {
     const known = this.#images.get(index);
     if (known === undefined) this.#images.set(index, image);

@@ -16,7 +16,7 @@ import { NONE, type Problem, type Step } from "./problem.js";
 const HEAD = 0;
 /** Words of a record before the bits: the frontier and the state. */
 const RECORD_HEADER_WORDS = 2;
-/** The first flag of what a configuration has used up. */
+/** The flag bit that says that a possible step set the state, and nothing has depended on it yet. */
 const BARE = 1;
 
 /**
@@ -42,7 +42,7 @@ export interface Mark {
 export class Configuration {
   readonly certain: readonly Step[];
   readonly groups: readonly Group[];
-  /** Steps with the same number have the same effect. */
+  /** The number of each step's effect. Steps with the same number have the same effect. */
   readonly effectOf: Int32Array;
   /** The words of {@link record} that must be equal; the words after them are flags for what has been used up. */
   readonly exactWords: number;
@@ -94,12 +94,12 @@ export class Configuration {
     return this.#state;
   }
 
-  /** A possible step set the state, and nothing has depended on it yet. */
+  /** Whether a possible step (one of unknown outcome) set the state, and nothing has depended on it yet. */
   get bare(): boolean {
     return this.#bare;
   }
 
-  /** Certain steps not linearized yet. */
+  /** The number of certain steps that are not linearized yet. */
   get remaining(): number {
     return this.#remaining;
   }
@@ -109,12 +109,12 @@ export class Configuration {
     return at(this.#owner, this.#frontier);
   }
 
-  /** Certain steps not linearized that require a value. */
+  /** The number of certain steps that require a value, and are not linearized yet. */
   dependents(value: number): number {
     return at(this.#dependents, value);
   }
 
-  /** Steps not linearized that set a value. */
+  /** The number of steps that set a value, and are not linearized yet. */
   producers(value: number): number {
     return at(this.#producers, value);
   }

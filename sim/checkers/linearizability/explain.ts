@@ -31,7 +31,7 @@ export interface Explanation {
   readonly culprit: Operation;
   /** The operations open when the culprit returned, the culprit first. None of them can come next and be continued. */
   readonly blocked: readonly Operation[];
-  /** All of this as text. */
+  /** The whole explanation as text. */
   readonly text: string;
 }
 
@@ -94,7 +94,7 @@ function cut(operations: readonly Operation[], last: Operation | undefined): Ope
   return known;
 }
 
-/** When a history is cut, operations are copied; who requested what, and when, stays the same. */
+/** Identifies an operation by its client and invocation, which stay the same when a cut history copies it. */
 function identity({ client, invoked }: Operation): string {
   return `${client} ${invoked}`;
 }

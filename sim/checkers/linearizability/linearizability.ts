@@ -19,8 +19,8 @@ export { type Effect, type Model, registerModel } from "./model.js";
 export type Limits = SearchLimits;
 
 /**
- * A history of thousands of operations on one key needs a small part of this. A search that uses all of it takes some
- * seconds, and no more memory than any machine that runs the simulator has.
+ * The default limits. A history of thousands of operations on one key needs a small part of them. A search that uses
+ * them up takes some seconds.
  */
 export const DEFAULT_LIMITS: Limits = { maxSteps: 50_000_000, maxCacheBytes: 256 * 1024 * 1024 };
 
@@ -32,9 +32,9 @@ export interface Undecided {
 }
 
 interface Effort {
-  /** Keys checked. */
+  /** The number of keys checked. */
   readonly keys: number;
-  /** Operations on them. */
+  /** The number of operations on the checked keys. */
   readonly operations: number;
   /** Steps that the search tried. */
   readonly steps: number;

@@ -3,15 +3,15 @@
  */
 import type { Operation } from "../history.js";
 
-/** "No such guard" or "sets nothing", in place of a value's number. */
+/** In place of a value's number: the step has no such condition, or sets nothing. */
 export const NONE = -1;
 
 /** An operation as a conditional assignment. It takes effect after `invoked` and before `deadline`. */
 export interface Step {
   readonly operation: Operation;
-  /** An event number, no lower than that of the operation's invocation. */
+  /** The earliest time at which the step can take effect: an event number, no lower than the invocation's. */
   readonly invoked: number;
-  /** An event number, no higher than that of the operation's return; Infinity if it may never take effect. */
+  /** The latest time at which the step can take effect, no later than its return; Infinity if it may never. */
   readonly deadline: number;
   readonly requires: number;
   readonly differs: number;

@@ -80,11 +80,11 @@ function settle(problem: Problem): Problem | null {
 /** For every value, the steps that ask for it and those that set it. */
 class Usage {
   readonly #initial: number;
-  /** Steps that set the value. */
+  /** By value, the number of steps that set it. */
   readonly #producers: Int32Array;
-  /** Steps that require the value. */
+  /** By value, the number of steps that require it. */
   readonly #dependents: Int32Array;
-  /** Steps that require the value to be another. */
+  /** By value, the number of steps that require the state to differ from it. */
   readonly #avoiders: Int32Array;
   readonly #needed: Float64Array;
   #guardsAgainst = 0;

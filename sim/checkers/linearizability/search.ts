@@ -35,7 +35,7 @@ export function search(problem: Problem, limits: SearchLimits): SearchResult {
 /** A point where the search had a choice: what to return to, and what to try next. */
 interface Branch {
   readonly mark: Mark;
-  /** Certain steps by their index, possible ones by that of their group plus the number of certain ones. */
+  /** The steps to try: certain ones by their index, possible ones by their group's plus the number of certain ones. */
   readonly candidates: readonly number[];
   tried: number;
 }
