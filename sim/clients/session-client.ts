@@ -11,9 +11,9 @@ import type { SessionErrorCode, SessionResponse } from "../../host/session/respo
 export interface SessionRequest {
   readonly kind: "register" | "command" | "keyed" | "keepAlive" | "close";
   readonly envelope: Uint8Array;
-  /** 0 for a registration, and for a command under a key. */
+  /** The session's id; 0 for a registration, and for a command under an idempotency key. */
   readonly session: number;
-  /** 0 unless it is a command in a session. */
+  /** The command's sequence number; 0 unless it is a command in a session. */
   readonly sequence: number;
 }
 
@@ -46,7 +46,7 @@ export interface SessionClientOptions {
 
 export class SessionClient {
   readonly #options: SessionClientOptions;
-  /** By sequence number, in rising order. */
+  /** The pending commands by sequence number, in rising order. */
   readonly #pending = new Map<number, Uint8Array>();
   #session: ClientSession | undefined;
 
@@ -101,7 +101,7 @@ export class SessionClient {
     return { kind: "close", envelope: session.close(time), session: session.id, sequence: 0 };
   }
 
-  /** The client no longer waits for a command, and will not send it again. */
+  /** Ends a command: the client no longer waits for it, and will not send it again. */
   end(sequence: number): void {
     if (this.#pending.delete(sequence)) this.#session?.end(sequence);
   }

@@ -11,12 +11,12 @@ import { SessionClient, type SessionClientOptions, type SessionRequest } from ".
 /** The result of a request. */
 export type Outcome<T> =
   | { readonly kind: "ok"; readonly value: T }
-  /** Either nothing happened and nothing will, or nobody knows. */
+  /** "failed": the request had no effect, and never will. "unknown": it may or may not. */
   | { readonly kind: "failed" | "unknown" };
 
 /** The result of a request that was repeated until it was answered. */
 export type Insisted<T> = Outcome<T> & {
-  /** An earlier attempt may have had an effect. */
+  /** Whether an earlier attempt may have had an effect. */
   readonly isUncertain: boolean;
 };
 
@@ -65,7 +65,7 @@ export interface SessionDriverOptions extends Omit<SessionClientOptions, "allowe
   readonly requester: { insist(envelope: Uint8Array): Promise<Insisted<KvResult>> };
   /** The clock for time stamps, in whole ms. All clients read the same one. */
   readonly now: () => number;
-  /** A rare path was reached. */
+  /** Called with the name of a rare path when it is reached. */
   readonly probe?: (name: string) => void;
   readonly counts: SessionCounts;
 }
@@ -124,13 +124,13 @@ export class SessionDriver {
     if (this.#client.receive(request, index, response) === "closed") this.#options.counts.closed++;
   }
 
-  /** The cluster was recovered with its log up to an index. The session is gone, and so are later commands. */
+  /** Call this when the cluster was recovered with its log up to `kept`. The session and later commands are gone. */
   recovered(kept: number): void {
     this.#client.forget();
     this.#answered = this.#answered.filter(({ result }) => result.index <= kept);
   }
 
-  /** A command in the session. */
+  /** Sends a command in the session, and repeats it until it has a response. */
   async write(command: Uint8Array): Promise<Enveloped> {
     this.#options.counts.writes++;
     const request = this.#client.command(this.#client.begin(command), this.#options.now());
@@ -142,7 +142,7 @@ export class SessionDriver {
     return { ...outcome, envelope };
   }
 
-  /** A command under an idempotency key, which belongs to no other command. */
+  /** Sends a command under an idempotency key, which no other command may have. */
   async writeKeyed(key: string, command: Uint8Array): Promise<Enveloped> {
     this.#options.counts.keyed++;
     const request = this.#client.keyed(key, command, this.#options.now());
