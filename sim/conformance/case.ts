@@ -7,13 +7,13 @@ import { warn } from "../../host/base/warning.js";
 const TIMEOUT_MS = 10_000;
 /** The longest pause between two attempts, in ms. */
 const MAX_PAUSE = 100;
-/** Foreign bytes on each side of a view. */
+/** The number of foreign bytes on each side of a view that a test passes. */
 const MARGIN = 64;
 
 /** One thing that every implementation of a trait must do. */
 export interface ConformanceCase {
   readonly name: string;
-  /** Resolves if it holds; rejects with an AssertionError that shows the difference. */
+  /** Runs the test. Rejects with an AssertionError that shows the difference. */
   readonly run: () => Promise<void>;
 }
 

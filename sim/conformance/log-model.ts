@@ -97,7 +97,7 @@ export function describeRecovered(recovered: Recovered): string {
   return lines.join("\n");
 }
 
-/** The same text for a model. */
+/** A model's log as text, in the form of {@link describeRecovered}. */
 export function describeModel(model: LogModel): string {
   const last = model.entries.length > 0 ? lastOf(model) : 0;
   const lines = [`term ${model.term} vote ${model.vote} last ${last}`];

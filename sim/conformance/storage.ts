@@ -42,7 +42,7 @@ export interface StorageFixture {
 /** @deprecated Use {@link StorageFixture}. */
 export type StoragePlace = StorageFixture;
 
-/** Ends the name of each test that needs {@link StorageFixture.crash}. */
+/** The suffix of the name of each test that needs {@link StorageFixture.crash}. */
 const NEEDS_CRASH = "(if the fixture can crash)";
 /** Entries of a first term, each with other bytes and another length. */
 const FIVE = [1, 2, 3, 4, 5].map((i) => entry(1, 10 * i, i));

@@ -19,7 +19,7 @@ export interface TransportFixture {
   readonly cluster: bigint;
   /** A transport for the node with this id, not started yet. It is called again when the node restarts. */
   make(id: NodeId): Transport;
-  /** The same at the address of a transport that has stopped. Give it if `make` picks a new address each time. */
+  /** Like `make`, at the address of a stopped transport. Give it if `make` picks a new address each time. */
   makeAt?(id: NodeId, address: string): Transport;
   /** The address of a transport that has started. */
   addressOf(transport: Transport, id: NodeId): string;
@@ -32,20 +32,20 @@ export type TransportPlace = TransportFixture;
 
 /** ms after which a message that must not arrive would have arrived. */
 const SILENCE = 100;
-/** A stream splits a message of this length. */
+/** A message length that a byte stream has to split. */
 const LONG_BYTES = 200_000;
 /** Messages in a burst. They outnumber the attempts of `until`, so a receiver that lags behind does not catch up. */
 const BURST = 150;
-/** So many long messages overflow a socket's buffer, so the pieces of two connections alternate. */
+/** This many long messages overflow a socket's buffer, so the pieces of two connections alternate. */
 const LONG_BURST = 16;
-/** Repeated in each payload. Its length is odd, so that a misplaced piece shows. */
+/** The filler that is repeated in each payload. Its length is odd, so that a misplaced piece shows. */
 const FILLER = Uint8Array.from({ length: 257 }, (_, i) => 255 - i);
 
 /** A node that records what arrives. */
 class Station implements TransportEvents {
   /** The names of the messages that have arrived. */
   readonly messages: string[] = [];
-  /** The transport may report something only while it is idle. */
+  /** What the test is doing with the transport, which may report events only while it is idle. */
   state: "idle" | "sending" | "stopped" = "idle";
 
   constructor(
