@@ -6,7 +6,7 @@ interface Item {
 }
 
 export class Agenda {
-  /** When the next one is due; Infinity if nothing is planned. */
+  /** The action count at which the next event is due; Infinity if nothing is planned. */
   due = Number.POSITIVE_INFINITY;
   #items: Item[] = [];
 

@@ -25,13 +25,13 @@ import { SimNode } from "./sim-node.js";
 
 export interface WorldOptions {
   readonly core: CoreUnderTest;
-  /** The nodes; their ids are 1, 2, ... */
+  /** The initial state of each node. Their ids are 1, 2, and so on. */
   readonly nodes: readonly NodeSetup[];
   /** The bootstrap configuration in wire form. */
   readonly configuration: Uint8Array;
   /** Capacity of every node. */
   readonly capacity?: Capacity;
-  /** For the jitter of timers, and for reports; null if a test decides everything. */
+  /** The seed for the jitter of timers, and for reports; null if a test decides everything. */
   readonly seed?: number | null;
   readonly cluster?: bigint;
   /** Whether to check the core's own invariants after each call; true by default. */
@@ -44,13 +44,13 @@ export interface WorldOptions {
   readonly explain?: (violation: InvariantViolation) => Error;
 }
 
-/** Marks in the digest a death between two effects. */
+/** The word that marks a crash between two effects in the digest. */
 const DIED = 0x50;
 
 /** The default id of the cluster. */
 export const DEFAULT_CLUSTER = 0x4d52n;
 
-/** Nodes from 1 on, started. */
+/** A simulated cluster of started nodes, whose ids are 1, 2, and so on. */
 export class Cluster implements NodeContext {
   readonly core: CoreUnderTest;
   readonly tree: LogTree;
@@ -145,7 +145,7 @@ export class Cluster implements NodeContext {
 
   // The building blocks of actions.
 
-  /** An action begins: it is added to the digest, and to what a report shows. */
+  /** Records the beginning of an action in the digest, and among the actions that a report shows. */
   begin(action: Action, a: number, b: number): void {
     this.#actions.add(action, a, b);
     this.digest.word(action);
@@ -153,7 +153,7 @@ export class Cluster implements NodeContext {
     this.digest.word(b);
   }
 
-  /** A node has handled an input: it is checked, and flushes unless the driver flushes by itself. */
+  /** Checks a node after an input, and flushes it unless the driver flushes by itself. */
   done(node: SimNode, status: number): number {
     this.digest.word(status);
     this.#checker.input(node);
@@ -162,7 +162,7 @@ export class Cluster implements NodeContext {
     return status;
   }
 
-  /** A node stops at once; the oldest `keep` writes in flight survive, and `torn` entries of the next. */
+  /** Crashes a node. The oldest `keep` writes in flight survive, and `torn` entries of the next. */
   stop(node: SimNode, keep: number, torn: number): void {
     node.crash(keep, torn);
     this.onCrash?.(node);
@@ -198,7 +198,7 @@ export class Cluster implements NodeContext {
     this.stop(node, Math.min(keep, node.disk.pending.length), torn);
   }
 
-  /** The highest rate of a clock within the drift bound, if the slowest has rate 1. */
+  /** Draws a clock's rate between 1 and the highest that the drift bound allows. */
   #drawRate(drift: number): number {
     const fastest = 1000 / (1000 - drift);
     return 1 + ((fastest - 1) * this.random.below(5)) / 4;

@@ -29,11 +29,11 @@ export interface SimulatedNode {
   readonly clock: number;
   /** When each timer fires, by this node's clock. */
   readonly deadlines: number[];
-  /** Every storage effect is durable when it returns. */
+  /** Whether every storage effect is durable when it returns. */
   readonly synchronous: boolean;
-  /** Reads of the disk answer "later". */
+  /** Whether reads of the disk answer "later". */
   readonly readsDeferred: boolean;
-  /** Whether it is a witness, which stores terms and no payloads. */
+  /** Whether the node is a witness, which stores terms and no payloads. */
   readonly isWitness: boolean;
   /** Term and role at the last check. */
   readonly seenTerm: number;
@@ -51,13 +51,12 @@ export interface NodeContext {
   readonly report: Report;
   /** Whether to check the core's invariants after each call. */
   readonly askInvariants: boolean;
-  /** The node with this id. */
   node(id: number): SimulatedNode;
-  /** The node's state does not change until its next input: check it. */
+  /** Checks a node whose state will not change until its next input. */
   settled(node: SimulatedNode): void;
-  /** The node reached the effect after which it dies: check what it emitted, and crash it. */
+  /** Checks and crashes a node that has reached the effect after which it dies. */
   died(node: SimulatedNode): void;
-  /** The node reported an event to its observer. */
+  /** Takes an event that the node reported to its observer. */
   event(node: SimulatedNode, kind: number, first: number, second: number): void;
   /** The configuration at an entry of the tree, in wire form. */
   configurationBytes(id: number): Uint8Array;

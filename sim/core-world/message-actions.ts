@@ -11,7 +11,7 @@ import type { SimNode } from "./sim-node.js";
 import type { Step, Tap } from "./step.js";
 import type { WorldCounts } from "./world-counts.js";
 
-/** The rule that a malformed message, or one of another version, does nothing. */
+/** The name of the rule that a malformed message, or one of another version, does nothing. */
 const ERRORS = "malformed messages are refused";
 
 /** The parts of a world that the actions need, besides its nodes and its network. */

@@ -14,21 +14,21 @@ import type { Region } from "../engines/core-under-test.js";
 
 /** A message in flight, or one that must still wait before it may leave. */
 export interface Envelope extends Region {
-  /** Number in the order of sending. */
+  /** The message's sequence number, in the order of sending. */
   serial: number;
-  /** Number in the order in which its link received messages. */
+  /** The message's sequence number on its link. */
   nth: number;
   from: number;
   to: number;
   length: number;
   barrier: boolean;
-  /** The number of the sender's disk writes that must be durable before it leaves. */
+  /** The number of the sender's disk writes that must be durable before the message leaves. */
   awaits: number;
-  /** Whether it is a copy. */
+  /** Whether the message is a duplicate. */
   isCopy: boolean;
 }
 
-/** Told of every message: when it is created, and when it is gone. */
+/** An observer that is told of every message when it is created, and when it is gone. */
 export interface MessageObserver {
   made(envelope: Envelope): void;
   gone(envelope: Envelope): void;
@@ -39,7 +39,7 @@ const SMALLEST_BUFFER_BITS = 7;
 
 /** Reuses envelopes, so that a long run creates no garbage. */
 export class EnvelopePool {
-  /** Null unless somebody observes the run. */
+  /** The observer of all messages; null if there is none. */
   observer: MessageObserver | null = null;
   readonly #pool: Envelope[][] = [];
   #serial = 0;
@@ -113,16 +113,16 @@ export interface Hindrance {
   readonly otherVersion: boolean;
 }
 
-/** No hindrance. */
+/** The faults of a link that has none. */
 export const UNHINDERED: Hindrance = { losses: 0, kinds: 0, room: 0, losesOldest: false, otherVersion: false };
 
 /** The messages in flight from one node to another, oldest first. */
 export class Link {
   readonly messages: Envelope[] = [];
   blocked = false;
-  /** Usually null. */
+  /** The link's faults other than a cut; usually null. */
   hindrance: Hindrance | null = null;
-  /** Number of messages received so far. */
+  /** The number of messages that were put on the link so far. */
   taken = 0;
   constructor(
     readonly from: number,

@@ -19,13 +19,13 @@ export class OperationCounts {
   /** The target of the transfer that the leader of a term began, by term. */
   readonly #targets = new Map<number, number>();
 
-  /** A leader accepted a change of members. */
+  /** Records that a leader accepted a change of members. */
   reconfigured(node: SimNode): void {
     if (isJointOn(node)) this.counts.jointsEntered++;
     this.#asked[node.id] = node.core.state.configurationIndex;
   }
 
-  /** Another configuration is in force on a node than at the last check. */
+  /** Records that another configuration is in force on a node than at the last check. */
   changed(node: SimNode): void {
     const wasJoint = this.#joint[node.id] === true;
     const isJoint = isJointOn(node);
@@ -38,14 +38,14 @@ export class OperationCounts {
     else this.counts.promotions++;
   }
 
-  /** A leader begins a transfer to a node; 0 ends it. */
+  /** Records that a leader begins a transfer to a node; 0 ends it. */
   handsOver(node: SimNode, target: number): void {
     const { term } = node.core.state;
     if (target === 0) this.#targets.delete(term);
     else this.#targets.set(term, target);
   }
 
-  /** A node was elected. */
+  /** Records that a node was elected, which may complete a transfer. */
   elected(node: SimNode): void {
     if (this.#targets.get(node.core.state.term - 1) === node.id) this.counts.transfersCompleted++;
   }

@@ -32,7 +32,7 @@ export interface SimulationOptions extends SettingsOptions {
 /** The result of a run. Everything but `wallMs` follows from the options and the core. */
 export interface SimulationResult extends Verdict {
   readonly seed: number;
-  /** Of all actions and effects: 16 hexadecimal digits. */
+  /** The digest of all actions and effects: 16 hexadecimal digits. */
   readonly digest: string;
   /**
    * Actions before faults stop: single things that the driver did to the world. A delivery, a timer that fires, a
@@ -43,7 +43,7 @@ export interface SimulationResult extends Verdict {
   readonly events: number;
   /** Number of committed entries. */
   readonly commits: number;
-  /** How many of them were committed before faults stopped. */
+  /** The number of entries that were committed before faults stopped. */
   readonly commitsUnderFaults: number;
   readonly elections: number;
   readonly violations: number;

@@ -17,7 +17,7 @@ import { World } from "./world.js";
 /** Number of clients in a run; each waits for its response before its next request. */
 const CLIENTS = 32;
 
-/** A window and messages so small that every limit is reached all the time. */
+/** A capacity whose window and messages are so small that every limit is reached all the time. */
 export const TINY_CAPACITY: Capacity = {
   nodes: 5,
   windowEntries: 32,
@@ -35,7 +35,7 @@ export const TINY_CAPACITY: Capacity = {
   quiesceRounds: 0,
 };
 
-/** So much room that only slow followers reach a limit. */
+/** A capacity so large that only slow followers reach a limit. */
 export const ROOMY_CAPACITY: Capacity = {
   ...TINY_CAPACITY,
   windowEntries: 128,
@@ -62,19 +62,19 @@ export const MEMBERSHIPS = ["voters", "learner", "witness", "joint"] as const;
 export type Membership = (typeof MEMBERSHIPS)[number];
 
 export interface SettingsOptions {
-  /** An integer of up to 53 bits. */
+  /** The run's seed, an integer of up to 53 bits. */
   readonly seed: number;
-  /** 1 to MAX_NODES; 5 by default. */
+  /** The number of nodes, from 1 to MAX_NODES; 5 by default. */
   readonly nodes?: number;
   /** Number of actions. */
   readonly steps: number;
-  /** USUAL_FAULTS by default. */
+  /** The faults of the run; USUAL_FAULTS by default. */
   readonly faults?: readonly Fault[];
   /** How often each action is drawn; by default WEIGHTS, in which many rarer faults are even less frequent. */
   readonly weights?: Weights;
-  /** Tiny or roomy; by default the seed decides. */
+  /** The nodes' capacity. By default, the seed chooses the tiny or the roomy one. */
   readonly capacity?: Capacity;
-  /** By default the seed decides. */
+  /** The kind of the initial configuration. By default, the seed decides. */
   readonly membership?: Membership;
   /** Whether to check the core's own invariants after each call; true by default. */
   readonly askInvariants?: boolean;
@@ -84,7 +84,7 @@ export interface SettingsOptions {
   readonly sessions?: boolean;
 }
 
-/** Options without undefined ones. */
+/** A run's options, with all defaults filled in. */
 export type Settings = Required<SettingsOptions>;
 
 /** An invalid fault list or number of nodes. */
@@ -125,7 +125,7 @@ export function settle(options: SettingsOptions): { readonly settings: Settings;
  * more of them something would be cut all the time, and nothing would be committed.
  */
 const MANY_RARER = 6;
-/** The factor for everything else in that case. */
+/** With many rarer faults, the weights of all other actions are multiplied by this. */
 const BESIDE_MANY = 8;
 
 function weightsFor(faults: readonly Fault[]): Weights {
@@ -190,7 +190,7 @@ const ENVELOPE_BYTES = 11;
 /** Length of a message and of an entry before the command, in bytes. */
 const FIXED_BYTES = MessageFormat.APPEND + EntryFrame.HEADER;
 
-/** Further features of a run's nodes: they keep entries after a snapshot, rely on leases, rest. */
+/** Draws further features of a run's nodes: keeping entries after a snapshot, leases, and quiescence. */
 function drawFeatures(random: Random): Partial<Capacity> {
   return {
     keepEntries: random.oneIn(2) ? 0 : 40,

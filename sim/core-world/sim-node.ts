@@ -21,9 +21,9 @@ import { NodeSnapshots } from "./node/snapshots.js";
 
 export { FailingEffect, TIMER_KINDS, UNARMED } from "./node/effects.js";
 
-/** Capacity for reads and heartbeat rounds between two restarts: more than any run needs. */
+/** The numbers reserved for reads and heartbeat rounds between two restarts: more than any run needs. */
 const ROUNDS_PER_INCARNATION = 2 ** 32;
-/** All observer events. */
+/** The mask that selects all observer events. */
 const ALL_EVENTS = 0xffffffff | 0;
 /** Maximum number of flushes of a node that keeps answering MORE, against hanging. Each applies a thousand entries. */
 const FLUSHES = 100_000;
@@ -38,13 +38,13 @@ export class SimNode {
   #incarnations = 0;
   /** When each timer fires, by this node's clock; UNARMED if it is not armed. */
   readonly deadlines: number[] = [UNARMED, UNARMED];
-  /** Every storage effect is durable when it returns. */
+  /** Whether every storage effect is durable when it returns. */
   synchronous = false;
-  /** Reads of the disk answer "later". */
+  /** Whether reads of the disk answer "later". */
   readsDeferred = false;
-  /** Whether it is a witness, which stores terms and no payloads. */
+  /** Whether the node is a witness, which stores terms and no payloads. */
   isWitness = false;
-  /** Whether it is down for good, because its disk is lost. */
+  /** Whether the node is down for good, because its disk is lost. */
   isLost = false;
   readonly log: NodeLog<SimNode> = new NodeLog(this);
   readonly snapshots = new NodeSnapshots(this);
@@ -166,7 +166,7 @@ export class SimNode {
     this.#effects.failNext(effect, kept);
   }
 
-  /** True time passes. */
+  /** Advances the node's clock by `ms` of true time, at its own rate. */
   pass(ms: number): void {
     const passed = ms * this.rate + this.#fraction;
     this.clock += Math.floor(passed);
@@ -296,8 +296,8 @@ export class SimNode {
   }
 
   /**
-   * A node that is a quorum by itself becomes leader at once, before the term is durable. A crash then undoes the
-   * term and its entries. No other node has seen them (see DurableBeforeSent), and the term may be used again.
+   * Forgets the terms that a crash undoes. A node that is a quorum by itself leads before its term is durable. No other
+   * node has seen that term or its entries (see DurableBeforeSent), so the term may be used again.
    */
   #forgetUnseenTerms(): void {
     const { tree, rules } = this.context;

@@ -10,7 +10,7 @@ const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const node = v.pipe(whole, v.minValue(1));
 const base64 = v.pipe(v.string(), v.base64());
 
-/** A message in flight. */
+/** The fields by which a step identifies a message in flight. */
 const message = {
   from: node,
   to: node,
@@ -41,16 +41,16 @@ const schemas = [
   v.object({ do: v.literal("HOLD_UP"), ...message }),
   /** A message that was held up is sent on; its position is that among those of its link and kind. */
   v.object({ do: v.literal("LET_GO"), ...message }),
-  /** Delivers it damaged; see damage.ts. */
+  /** A message is delivered damaged; see damage.ts. */
   v.object({ do: v.literal("CORRUPT"), ...message, way: whole, draw: whole }),
   v.object({ do: v.literal("HINDER"), from: node, to: node, ...hindrance }),
   v.object({ do: v.literal("RELIEVE"), from: node, to: node }),
-  /** ms that the clock counts in a second of true time. */
+  /** A node's clock changes its rate, in its ms per second of true time. */
   v.object({ do: v.literal("RATE"), node, rate: v.pipe(whole, v.minValue(1000)) }),
-  /** The node is lost, and its disk. */
+  /** A node is lost together with its disk. */
   v.object({ do: v.literal("LOSE_DISK"), node }),
   v.object({ do: v.literal("TIMER"), node, timer: whole }),
-  /** For all clocks if `node` is 0. */
+  /** Time passes on a node's clock, or on all clocks if `node` is 0. */
   v.object({ do: v.literal("ADVANCE"), node: whole, ms: whole }),
   v.object({ do: v.literal("PROPOSE"), node, ...request, write: v.boolean(), length: whole }),
   // The actions of clients with sessions.
@@ -91,18 +91,17 @@ const schemas = [
   v.object({ do: v.literal("REFUSE_CHUNKS"), node, on: v.boolean() }),
 ] as const;
 
-/** A step as an object. */
+/** The schema of a trace's step. */
 export const stepSchema = v.variant("do", [...schemas]);
 
 /** One step of a trace. */
 export type Step = v.InferOutput<typeof stepSchema>;
-/** A step's name. */
 export type StepName = Step["do"];
 
-/** A step of a trace. */
+/** A step together with whether a flush follows it. */
 export interface TraceStep {
   readonly step: Step;
-  /** No flush follows it. */
+  /** Whether the step is taken without a flush after it. */
   readonly hold: boolean;
 }
 

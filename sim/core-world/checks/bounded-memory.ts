@@ -11,9 +11,9 @@
 import { EntryFrame, MessageKind } from "../../../host/core/abi.js";
 import type { SimNode } from "../sim-node.js";
 
-/** Messages to a peer beyond those of its in-flight window: one of each kind. */
+/** The allowance for messages to a peer beyond its in-flight window: one of each kind. */
 const KINDS = Object.keys(MessageKind).length;
-/** Reads that wait on a node: several times the number of clients in a run, each of which waits for one response. */
+/** The limit on reads that wait on a node: several times the number of clients, each of which waits for one. */
 const MAX_READS = 256;
 const RULE = "bounded memory";
 

@@ -7,11 +7,11 @@ import { isOfThisVersion, type Link } from "../network.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";
 
-/** How a read may be answered at the time of the request. */
+/** The status codes that the core may return when a read is requested. */
 const READ_STATUSES: readonly number[] = [StatusCode.OK, StatusCode.READY, StatusCode.NOT_LEADER, StatusCode.NOT_READY];
 
 export class CheckedActions {
-  /** The position must be known before the flush, because the response may come within it. */
+  /** Tells the clients a proposal's position before the flush, because the response may come within that flush. */
   readonly #onProposed = (node: SimNode, status: number) => {
     if (status === StatusCode.OK) this.clients.taken(node.id, node.core.state.last, node.core.state.term);
   };
@@ -81,7 +81,7 @@ export class CheckedActions {
     this.clients.giveUp(client);
   }
 
-  /** A node that stopped by itself did so because an effect failed. */
+  /** Checks that a node which has stopped by itself did so because an effect failed. */
   checkFailure(node: SimNode): void {
     const { failure } = node.core.state;
     if (failure === 0 || failure === StatusCode.STORAGE_FAILED || failure === StatusCode.MACHINE_FAILED) return;

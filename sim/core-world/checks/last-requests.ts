@@ -15,11 +15,11 @@ const RULE = "removed nodes refuse reads";
 
 /** Earlier requests that can never be answered, by reason. */
 export interface GivenUp {
-  /** Their node is no longer a member. */
+  /** Requests whose node is no longer a member. */
   readonly removed: number;
-  /** Their effect reached their node with a snapshot. */
+  /** Requests whose effect reached their node within a snapshot. */
   readonly snapshot: number;
-  /** Their entry is gone: another leader's entry is at its index, or none. */
+  /** Requests whose entry is gone: another leader's entry is at its index, or none. */
   readonly gone: number;
 }
 
@@ -47,7 +47,7 @@ export class LastRequests {
     return false;
   }
 
-  /** Clients give up what they are still waiting for. */
+  /** Has the clients give up what they are still waiting for, and counts those requests by reason. */
   giveUp(members: readonly SimNode[]): GivenUp {
     const { clients, world } = this.open;
     const givenUp = { removed: 0, snapshot: 0, gone: 0 };

@@ -25,9 +25,9 @@ import { type GivenUp, LAST_REQUEST, LastRequests } from "./last-requests.js";
  * members that wait because of their priority, and joint changes in flight each need some.
  */
 const MAX_TIMEOUTS = 40;
-/** If so many actions happen while no time passes, messages cause more and more messages. */
+/** The limit on actions while no time passes. Beyond it, messages are causing ever more messages. */
 const MAX_AT_ONCE = 200_000;
-/** Messages on a link beyond those with entries: votes, heartbeats, and answers to both. */
+/** The allowance for messages on a link beyond those with entries: votes, heartbeats, and answers to both. */
 const BESIDE_WINDOW = 16;
 /**
  * How many messages one early message may lead to while no time passes: its response, what the response releases, and
@@ -44,7 +44,7 @@ export const ELECTABILITY = "electability";
 export interface Recovery {
   /** Number of election timeouts, each with its longest jitter, until everything was settled. */
   readonly timeouts: number;
-  /** Number of actions until then. */
+  /** The number of actions until everything was settled. */
   readonly actions: number;
   /** Number of earlier requests that clients gave up in the end. */
   readonly givenUp: GivenUp;
@@ -164,7 +164,7 @@ class Recovering {
     return delivered;
   }
 
-  /** Time passes until the next timer fires; false if none is armed. */
+  /** Lets time pass until the next timer fires; false if none is armed. */
   #time(): boolean {
     const { world } = this.open;
     let next: SimNode | null = null;

@@ -60,7 +60,7 @@ export function verdictOf(
   return { verdict: { rule, violation: broken?.message ?? null, explanation, recovery }, before };
 }
 
-/** Acts; returns the rule that was broken. A trap of the core counts as one. */
+/** Runs `act`, and returns the violation if it breaks a rule. A trap of the core counts as one. */
 export function firstBroken(world: Pick<World, "report">, act: () => void): InvariantViolation | null {
   try {
     act();

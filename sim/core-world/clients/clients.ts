@@ -25,7 +25,7 @@ const Outcome = { OPEN: 0, OK: 1, FAILED: 2, UNKNOWN: 3 } as const;
 export interface ClientRequest {
   readonly client: number;
   readonly key: number;
-  /** Whether it writes; otherwise it reads. */
+  /** Whether the request is a write; otherwise it is a read. */
   readonly write: boolean;
   /** Length of its command in bytes. */
   readonly length: number;
@@ -37,7 +37,7 @@ export type ClientQuery = Pick<ClientRequest, "client" | "key">;
 /** A request that a client waits for. */
 export interface WaitingRequest {
   readonly client: number;
-  /** The node that received it. */
+  /** The node that received the request. */
   readonly node: number;
   /** The request's index in that node's log; below 0 for a read that does not go through the log. */
   readonly index: number;
@@ -63,8 +63,8 @@ class Request {
 }
 
 /**
- * The open requests of one node, in the order in which it received them. There are never more than clients, they
- * change all the time, and the oldest is needed first. A map would be rebuilt over and over.
+ * The open requests of one node, in order of arrival. It is an array because they are few, change all the time, and the
+ * oldest is needed first: a map would be rebuilt over and over.
  */
 class OpenRequests {
   readonly #requests: Request[] = [];
@@ -146,7 +146,7 @@ export class Clients {
     return this.#open[client] === null;
   }
 
-  /** A node accepted the request from `command`, at (index, term) of its log. */
+  /** Records that a node accepted the request from `command`, at (index, term) of its log. */
   taken(node: number, index: number, term: number): void {
     const request = this.#idle;
     if (request === null) throw new Error("no request was drawn");
@@ -162,7 +162,7 @@ export class Clients {
     open.add(request);
   }
 
-  /** A node applied the entry (index, term); a read there gets the value written by request `seen`. */
+  /** Records that a node applied the entry (index, term). A read there gets the value written by request `seen`. */
   applied(node: number, index: number, term: number, seen: number): void {
     const request = this.#openAt(node).at(index);
     if (request === undefined) return;
@@ -201,7 +201,7 @@ export class Clients {
     return this.#open[client] === null ? null : client;
   }
 
-  /** A waiting client gives up. */
+  /** Has a waiting client give up, so that the outcome of its request is unknown. */
   giveUp(client: number): void {
     const request = this.#open[client];
     if (request !== undefined && request !== null) this.#end(request, Outcome.UNKNOWN, 0);
@@ -212,7 +212,7 @@ export class Clients {
     for (const request of this.#open) if (request !== null) yield request;
   }
 
-  /** A node crashed: its clients never get a response. */
+  /** Ends the requests at a crashed node with an unknown outcome: its clients never get a response. */
   crashed(node: number): void {
     const open = this.#openAt(node);
     for (let next = open.first; next !== undefined; next = open.first) this.#end(next, Outcome.UNKNOWN, 0);

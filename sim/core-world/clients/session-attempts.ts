@@ -24,12 +24,12 @@ export class SessionAttempts {
     for (let id = 1; id <= nodes; id++) this.#atNode[id] = new Map();
   }
 
-  /** A node accepted an envelope, at an index of its log. */
+  /** Records that a node accepted an envelope, at an index of its log. */
   taken(node: number, index: number, attempt: Attempt): void {
     this.#mapOf(node).set(index, attempt);
   }
 
-  /** A node applied the entry (index, term). Returns the attempt in it; null if this node accepted none there. */
+  /** Returns the attempt in the entry (index, term) that a node applied; null if this node accepted none there. */
   applied(node: number, index: number, term: number): Attempt | null {
     const attempt = this.#mapOf(node).get(index);
     if (attempt === undefined) return null;
@@ -60,7 +60,7 @@ export class SessionAttempts {
     return clock.now();
   }
 
-  /** A node crashed: its clients get no response. */
+  /** Drops the attempts and the clock of a crashed node. Its clients get no response. */
   crashed(node: number): void {
     this.#mapOf(node).clear();
     this.#clocks[node] = undefined;

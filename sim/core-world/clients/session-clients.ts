@@ -30,7 +30,7 @@ interface Client {
   readonly session: SessionClient;
   /** The pending commands in the history, by sequence number. */
   readonly open: Map<number, Command>;
-  /** Its latest requests, newest first. */
+  /** The client's latest requests, newest first. */
   readonly recent: SessionRequest[];
 }
 
@@ -130,12 +130,12 @@ export class SessionClients {
     }
   }
 
-  /** A node accepted a client's request, at (index, term). */
+  /** Records that a node accepted a client's request, at (index, term). */
   taken(node: number, index: number, term: number, client: number, request: SessionRequest): void {
     this.#attempts.taken(node, index, { ...request, client, term });
   }
 
-  /** A node applied the entry (index, term), and responds. */
+  /** Passes a node's response to the client, when the node has applied the entry (index, term). */
   applied(node: number, index: number, term: number, response: EnvelopeResponse<number>): void {
     const attempt = this.#attempts.applied(node, index, term);
     if (attempt === null) return;
@@ -163,7 +163,7 @@ export class SessionClients {
     }
   }
 
-  /** A node crashed: its clients get no response. */
+  /** Drops the attempts at a crashed node. Its clients get no response. */
   crashed(node: number): void {
     this.#attempts.crashed(node);
   }

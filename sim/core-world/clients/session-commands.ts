@@ -8,7 +8,7 @@ import { COMMAND_BYTES, WRITE } from "./register-command.js";
 
 /** The lowest number of a command: far above those of clients without sessions. */
 const FIRST_ID = 0x40000000;
-/** The lowest number of such a client in a history. */
+/** The lowest number that a client with a session has in a history. */
 const FIRST_CLIENT = 1000;
 
 /** A command, from its first request to its response. */
@@ -19,9 +19,9 @@ export interface Command {
   readonly key: number;
   readonly isWrite: boolean;
   readonly invoked: number;
-  /** When its client learned the result, or gave up; null before that. */
+  /** The event number at which the client learned the result, or gave up; null before that. */
   returned: number | null;
-  /** Its result; null if it is not known. */
+  /** The command's result; null if it is not known. */
   result: number | null;
 }
 
@@ -44,7 +44,7 @@ export class SessionCommands {
     return command;
   }
 
-  /** A command's client learns the result, or gives up: then the result is null. */
+  /** Ends a command with the result that its client learned, or with null if the client gave up. */
   end(command: Command, result: number | null): void {
     command.result = result;
     command.returned = this.tick();

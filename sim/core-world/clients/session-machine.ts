@@ -16,8 +16,8 @@ import type { SessionClients } from "./session-clients.js";
 /** Length of a response in bytes: a request's number. */
 const RESPONSE_BYTES = 4;
 /**
- * So small that every limit is reached: room for the sessions of all clients and a few unused ones, and a window of
- * answers whose last one is not stored.
+ * Session limits so small that each is reached: room for the sessions of all clients and a few unused ones, and a
+ * window of responses whose last one is not stored.
  */
 export const TIGHT_LIMITS: SessionLimits = {
   ...SESSION_LIMITS,

@@ -6,11 +6,11 @@ import type { CheckedActions } from "../checks/checked-actions.js";
 import type { World } from "../world.js";
 import type { RandomNodes } from "./nodes.js";
 
-/** How many effects a node may emit before it dies between two of them, exclusive: flushes have few. */
+/** The exclusive bound on the effects that a node emits before it dies within a flush. Flushes have few. */
 const MAX_EFFECTS = 12;
-/** How many writes in flight survive such a death if not all do, exclusive. */
+/** The exclusive bound on the writes in flight that survive a death within a flush, if not all do. */
 const MAX_KEPT = 4;
-/** Stands for all writes in flight. */
+/** The number of kept writes that stands for all writes in flight. */
 const KEEP_ALL = 1 << 16;
 /** How many entries of an append may survive a crash. */
 const MAX_TORN = 4;

@@ -185,10 +185,7 @@ export class RandomDriver {
     return true;
   }
 
-  /**
-   * A node that stood still gets everything at once: the waiting messages, and before or after them the timers that
-   * are due.
-   */
+  /** Wakes a paused node. It gets its waiting messages at once, and before or after them the timers that are due. */
   #awake(node: SimNode): void {
     const { random, world } = this;
     const timersFirst = random.oneIn(2);

@@ -44,7 +44,7 @@ export function injectedIn(world: World, drawn: DrawCounts): InjectedCounts {
   };
 }
 
-/** Faults that act as soon as they are drawn. */
+/** The counts of the faults that act as soon as they are drawn. */
 function actingAtOnce({ alone, bridge, flap, halves, oneway, partition, ring, swizzle, ...drawn }: DrawCounts) {
   const { crash, delay, jump, pause, slow, unreachable } = drawn;
   const cuts = { partition, halves, alone, oneway, bridge, ring, flap, swizzle };

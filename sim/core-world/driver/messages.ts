@@ -69,7 +69,6 @@ export class RandomMessages {
     return link !== null;
   }
 
-  /** Delays a message. */
   delay(): boolean {
     const link = this.#link();
     return link !== null && this.#delay(link, this.#position(link));

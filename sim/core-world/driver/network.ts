@@ -12,7 +12,7 @@ import type { World } from "../world.js";
 
 /** Number of kinds of messages; they begin with 1. */
 const KINDS = Object.keys(MessageKind).length;
-/** Room of a link with little room, exclusive and at least 1. */
+/** The exclusive bound on how many messages a congested link has room for. */
 const MAX_ROOM = 6;
 /** How often an unstable link is cut: the minimum, and the random part. */
 const FLAPS = 4;
@@ -20,9 +20,9 @@ const MORE_FLAPS = 16;
 /** Number of actions between two changes of an unstable link, as a power of two: the minimum, and the random part. */
 const FLAP_BITS = 2;
 const MORE_FLAP_BITS = 6;
-/** The maximum number of links in a swizzle. */
+/** The maximum number of links in a swizzle, which cuts them one by one and heals them in another order. */
 const MAX_SWIZZLED = 16;
-/** Number of actions between two of its links, exclusive. */
+/** The exclusive bound on the number of actions between two links of a swizzle. */
 const SWIZZLE_PACE = 32;
 
 /**
@@ -33,7 +33,7 @@ const LASTING_BITS = 6;
 const MORE_LASTING_BITS = 6;
 
 export class RandomNetwork {
-  /** The number of actions until which nothing heals. */
+  /** The action count until which nothing heals. */
   #lastsTo = 0;
 
   constructor(
@@ -72,14 +72,14 @@ export class RandomNetwork {
 
   // Partitions of known shapes. Each replaces the previous cuts.
 
-  /** Two halves are cut off from each other. */
+  /** Cuts two halves of the cluster off from each other. */
   halves(): boolean {
     if (this.world.nodes.length < 2) return false;
     const side = this.#sides();
     return this.#cut((from, to) => side[from] !== side[to]);
   }
 
-  /** Two halves are cut off from each other; one node is connected to both. */
+  /** Cuts two halves off from each other, and leaves one node connected to both. */
   bridge(): boolean {
     if (this.world.nodes.length < 3) return false;
     const side = this.#sides();
@@ -87,7 +87,7 @@ export class RandomNetwork {
     return this.#cut((from, to) => side[from] !== side[to] && from !== middle && to !== middle);
   }
 
-  /** Each node hears its nearest neighbours in a ring: as few as form a majority with it. */
+  /** Arranges the nodes in a ring, where each hears its nearest neighbours: as few as form a majority with it. */
   ring(): boolean {
     const { length } = this.world.nodes;
     const reach = (length + 2) >> 2;
@@ -100,14 +100,14 @@ export class RandomNetwork {
     });
   }
 
-  /** One node is cut off. */
+  /** Cuts one node off, usually the leader. */
   alone(): boolean {
     if (this.world.nodes.length < 2) return false;
     const { id } = this.#leaderOrAnyone();
     return this.#cut((from, to) => from === id || to === id);
   }
 
-  /** One node receives nothing, or its messages are lost. */
+  /** Cuts one node's links in one direction: it receives nothing, or its messages are lost. */
   oneway(): boolean {
     if (this.world.nodes.length < 2) return false;
     const { id } = this.#leaderOrAnyone();

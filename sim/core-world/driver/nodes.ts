@@ -19,12 +19,12 @@ export class RandomNodes {
     return this.world.nodes[this.random.below(this.world.nodes.length)] as SimNode;
   }
 
-  /** Whether nothing reaches a node at the moment. */
+  /** Whether a node is paused or slow at the moment, so that nothing reaches it. */
   isHeld(node: SimNode): boolean {
     return this.process.held > 0 && this.process.isHeld(node);
   }
 
-  /** Acts on any node, unless that is held. */
+  /** Acts on a random node, unless that one is paused or slow at the moment. */
   onAny(act: (node: SimNode) => boolean): boolean {
     const node = this.any();
     return !this.isHeld(node) && act(node);
@@ -38,12 +38,12 @@ export class RandomNodes {
     return true;
   }
 
-  /** A node has received an input. */
+  /** Notes that a node has received an input, which may need a flush. */
   touched(node: SimNode): void {
     this.#dirty[node.id] = !this.world.autoFlush;
   }
 
-  /** A node stops, and has nothing left to flush. */
+  /** Crashes a node, which then has nothing left to flush. */
   stop(node: SimNode, keep: number, torn: number): void {
     this.world.crash(node, keep, torn);
     this.#dirty[node.id] = false;

@@ -22,7 +22,7 @@ export class RandomOperator {
     readonly actions: CheckedActions,
   ) {}
 
-  /** The next step of the node's current snapshot. */
+  /** Takes the next step of the node's current snapshot. */
   snapshot(node: SimNode): boolean {
     const { world, random } = this;
     if (!node.isUp || node.core.state.failure !== 0) return false;
@@ -39,7 +39,7 @@ export class RandomOperator {
     return true;
   }
 
-  /** A read that does not go through the log. */
+  /** Sends the node a read that does not go through the log. */
   query(node: SimNode): boolean {
     const { actions, clients, random } = this;
     if (!node.isUp || node.isWitness || node.core.state.failure !== 0) return false;
@@ -65,7 +65,7 @@ export class RandomOperator {
     return this.#propose(leader, this.#oneChange(members), 0);
   }
 
-  /** The next step in replacing a lost node by a new one. Returns whether nothing is left to do. */
+  /** Takes the next step in replacing a lost node by a new one. Returns whether nothing is left to do. */
   replace(leader: SimNode, lost: SimNode, replacement: SimNode): boolean {
     const { configurationFlags } = leader.core.state;
     const members = membersOf(leader.core.configuration());
@@ -101,7 +101,7 @@ export class RandomOperator {
       .filter(({ roles }) => (roles & (VOTER | LEARNER)) !== 0);
   }
 
-  /** Every member may switch between voter and learner. */
+  /** Draws the members of a joint configuration, in which each may switch between voter and learner. */
   #joint(members: readonly MemberRow[]): MemberRow[] {
     return members.map((member) => {
       const votes = (member.roles & VOTER) !== 0;

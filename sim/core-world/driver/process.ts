@@ -23,13 +23,13 @@ const RATES = [1500, 3000, 8000];
 const TRUE_RATE = 1000;
 
 export class RandomProcess {
-  /** Nodes that stand still or are slow. */
+  /** The number of nodes that are paused or slow. */
   held = 0;
   readonly #holds: number[] = [];
-  /** Numbers a node's holds, so that the end of one does not end the next. */
+  /** By node, a count of its pauses and slow phases, so that the end of one does not end the next. */
   readonly #nth: number[] = [];
 
-  /** @param onAwake called with a node that stands still no longer: it receives everything at once */
+  /** @param onAwake called with a node that is no longer paused, and now receives everything at once */
   constructor(
     readonly world: World,
     readonly random: Random,
@@ -51,7 +51,7 @@ export class RandomProcess {
     return hold === Hold.PAUSED || (hold === Hold.SLOW && !this.random.oneIn(SLOWNESS));
   }
 
-  /** A node stands still: usually one whose clock others rely on, or one that is about to be elected. */
+  /** Pauses a node: usually one whose clock others rely on, or one that is about to be elected. */
   pause(): boolean {
     return this.#hold(this.#exposed(), Hold.PAUSED);
   }
@@ -60,7 +60,7 @@ export class RandomProcess {
     return this.#hold(this.#anyone(), Hold.SLOW);
   }
 
-  /** Held nodes continue, because nothing else can happen. */
+  /** Resumes all paused and slow nodes, for when nothing else can happen. */
   awakeAll(): void {
     for (const node of this.world.nodes) this.#awake(node);
   }
@@ -88,7 +88,7 @@ export class RandomProcess {
     return true;
   }
 
-  /** Loses a node with its disk; returns its id, or null if none may be lost. */
+  /** Loses a node with its disk, and returns it; null if none may be lost. */
   loseDisk(): SimNode | null {
     const node = this.#exposed();
     if (!mayLoseDisk(this.world, node)) return null;
@@ -125,7 +125,7 @@ export class RandomProcess {
     return this.world.nodes[this.random.below(this.world.nodes.length)] as SimNode;
   }
 
-  /** Usually a leader or a candidate. */
+  /** Draws the node for a fault: usually a leader or a candidate. */
   #exposed(): SimNode {
     const anyone = this.#anyone();
     if (this.random.oneIn(3)) return anyone;

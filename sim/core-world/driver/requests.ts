@@ -52,7 +52,7 @@ export class RandomRequests {
     return this.nodes.onAny((node) => this.operator.query(node));
   }
 
-  /** A read at a node that believes it leads, perhaps wrongly. */
+  /** Sends a read to a node that believes it leads, perhaps wrongly. */
   queryLeader(): boolean {
     const { nodes } = this;
     const leaders = nodes.world.nodes.filter((node) => node.leads);

@@ -13,7 +13,7 @@ export class RandomTimers {
     readonly nodes: RandomNodes,
   ) {}
 
-  /** Time passes for all nodes, until the next timer fires. */
+  /** Lets time pass for all nodes, until the next timer fires. */
   time(): boolean {
     let next: SimNode | null = null;
     let wait = Number.POSITIVE_INFINITY;
@@ -31,7 +31,6 @@ export class RandomTimers {
     return this.fireDue(next);
   }
 
-  /** Fires a timer that is due. */
   fireDue(node: SimNode): boolean {
     if (!node.isUp) return false;
     for (let kind = 0; kind < TIMER_KINDS; kind++) {
@@ -41,7 +40,6 @@ export class RandomTimers {
     return false;
   }
 
-  /** Fires any timer of any node. */
   fireAny(): boolean {
     return this.nodes.onAny((node) => this.#fireAnyOf(node));
   }

@@ -13,7 +13,7 @@ export interface Choice {
   readonly draw: Draw;
   readonly weight: number;
   readonly act: Act;
-  /** How often it led to an action. */
+  /** How often this kind of draw led to an action. */
   taken: number;
 }
 
@@ -26,7 +26,7 @@ export interface ChoiceOptions {
 }
 
 export class WeightedChoice {
-  /** All kinds, including those that this run does not have. */
+  /** The choice for each kind of draw, including those that this run does not have. */
   readonly all: Readonly<Record<Draw, Choice>>;
   readonly #choices: readonly Choice[];
   readonly #total: number;

@@ -30,7 +30,7 @@ const DAMAGES: Readonly<Record<string, Damaging>> = {
   "no magic": ({ bytes }, draw) => {
     bytes[Header.magic] = (bytes[Header.magic] as number) ^ (1 + (draw % 255));
   },
-  /** Any version but the core's own, whatever it was before. */
+  /** Sets any version but the core's own, whatever it was before. */
   "another version": ({ bytes }, draw) => {
     bytes[Header.version] = (MessageFormat.VERSION + 1 + (draw % 255)) & 0xff;
   },

@@ -29,7 +29,7 @@ export function parseFaultMix(list: string): FaultMix<Fault> {
 }
 
 /**
- * The mix that `parseFaultMix` returns.
+ * Formats a mix of faults as the list that `parseFaultMix` reads.
  * @example
  * console.log(formatFaultMix(parseFaultMix("drop:10,crash")));
  */
@@ -39,7 +39,7 @@ export function formatFaultMix(mix: FaultMix<Fault>): string {
 
 /**
  * How often each action is drawn in a run with a mix.
- * @param weights how often without any factor
+ * @param weights the weights without any factor
  * @example
  * const weights = weightsOf(parseFaultMix("usual,drop:10"), settle({ seed: 1, steps: 1000 }).settings.weights);
  */

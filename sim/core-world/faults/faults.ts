@@ -132,7 +132,7 @@ export const WEIGHTS = {
 } as const;
 /** The actions that a driver may draw. */
 export type Draw = keyof typeof WEIGHTS;
-/** How often each of them is drawn: integers. */
+/** How often each action is drawn, as integer weights. */
 export type Weights = Readonly<Record<Draw, number>>;
 
 /** Draws that need clients with sessions. */

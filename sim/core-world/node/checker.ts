@@ -98,7 +98,7 @@ export class NodeChecker {
     this.#rules.removal.leads(id, configurationIndex, this.#votersFor(node), promotes);
   }
 
-  /** A leader's log at its election ends before the first entry of its term. */
+  /** Checks a new leader by its log at the election, which ends before the first entry of its term. */
   #checkElection(node: SimNode, term: number): void {
     const { written } = node.disk;
     let index = written.last;

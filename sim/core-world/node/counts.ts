@@ -9,7 +9,7 @@ export class NodeCounts {
   compactions = 0;
   chunksRead = 0;
   chunksWritten = 0;
-  /** Snapshots that it took, and snapshots that replaced its log. */
+  /** The snapshots that the node took, and those that replaced its log. */
   snapshots = 0;
   installs = 0;
   /** Reads that do not go through the log. */
@@ -17,7 +17,6 @@ export class NodeCounts {
   readsRefused = 0;
   /** Deaths between two effects. */
   deaths = 0;
-  /** Effects that failed. */
   effectsFailed = 0;
   /** Writes that were not yet durable when they returned. */
   writesLater = 0;

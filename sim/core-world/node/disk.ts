@@ -16,7 +16,7 @@ export const WriteKind = { HARD_STATE: 0, TRUNCATE: 1, APPEND: 2, COMPACT: 3 } a
 export interface Snapshot {
   readonly index: number;
   readonly term: number;
-  /** The last entry that it covers. */
+  /** The id of the last entry that the snapshot covers. */
   readonly id: number;
   readonly image: Uint8Array;
 }
@@ -24,9 +24,9 @@ export interface Snapshot {
 /** One write in flight. */
 export interface Write {
   kind: number;
-  /** For HARD_STATE. */
+  /** The term, in a HARD_STATE write. */
   term: number;
-  /** For HARD_STATE. */
+  /** The vote, in a HARD_STATE write. */
   vote: number;
   /** For TRUNCATE and APPEND, the first index it changes; for COMPACT, the last one it removes. */
   first: number;
@@ -34,7 +34,7 @@ export interface Write {
   tip: number;
 }
 
-/** The initial contents of a disk, and the tree that its log belongs to. */
+/** A node's simulated disk: its durable state, and the writes in flight. */
 export class Disk {
   /** The log with all writes, durable or not. */
   readonly written = new LogPath();
@@ -151,7 +151,7 @@ export class Disk {
     this.written.copyFrom(this.durable, touched);
   }
 
-  /** The disk of a node that is down loses its entries from an index on, as if it were replaced with an older copy. */
+  /** Removes a stopped node's entries from an index on, as if its disk were replaced with an older copy. */
   rollBack(from: number): void {
     this.durable.truncate(from);
     this.written.truncate(from);

@@ -51,14 +51,14 @@ export interface Death {
   readonly torn: number;
 }
 
-/** The response of a machine that did not apply. */
+/** The response to an `apply` effect that did not reach the machine. */
 const NOT_APPLIED = -1;
 const NONE: Death = { keep: 0, torn: 0 };
 
 export class EffectGate implements CoreEffects {
   /** The kind of the last effect before the latest death, or before the planned one; null if there was none. */
   last: EffectKind | null = null;
-  /** The writes that the disk keeps. */
+  /** The writes that the disk keeps at the planned death. */
   death = NONE;
   /** Effects that may still go through; infinite unless a death is planned. */
   #left = Number.POSITIVE_INFINITY;
@@ -78,9 +78,7 @@ export class EffectGate implements CoreEffects {
     return this.#left === 0;
   }
 
-  /**
-   * The node dies after the n-th effect from here on, or before the first effect of its next flush if `effects` is 0.
-   */
+  /** Plans the node's death after `effects` more effects. With 0, it dies before the first effect of its next flush. */
   dieAfter(effects: number, death: Death): void {
     this.#left = effects;
     this.last = null;

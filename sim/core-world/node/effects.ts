@@ -15,11 +15,10 @@ import type { Outbox } from "./outbox.js";
 import type { NodeReads } from "./reads.js";
 import type { NodeSnapshots } from "./snapshots.js";
 
-/** Number of the timer kinds. */
 export const TIMER_KINDS = 2;
 /** The deadline of a timer that is not armed. */
 export const UNARMED = -1;
-/** In place of a term: no flush has changed it. */
+/** Stands in for the previous term while the flush has not changed the term. */
 const UNCHANGED = -1;
 
 /** Effects that can be made to fail. */
@@ -52,12 +51,12 @@ export class NodeEffects implements CoreEffects {
     this.counts = node.counts;
   }
 
-  /** The effects of another flush follow. */
+  /** Call this before each flush. */
   begins(): void {
     this.#termBefore = UNCHANGED;
   }
 
-  /** The node crashed: planned failures are cancelled. */
+  /** Cancels the planned failures, when the node has crashed. */
   lost(): void {
     this.#failing = FailingEffect.NONE;
   }

@@ -11,7 +11,7 @@ import type { SimulatedNode } from "../context.js";
 export class NodeLog<Node extends SimulatedNode = SimulatedNode> {
   constructor(readonly node: Node) {}
 
-  /** The bytes of the entry at an address; only a witness receives commands without payload. */
+  /** The size of the entry at an address. Only a witness may receive commands without payload. */
   sizeAt(memory: Region, position: number): number {
     const { context, id, isWitness } = this.node;
     const kind = (memory.words[(position + Entry.kind) >>> 2] as number) & 0xff;

@@ -18,13 +18,13 @@ export class Outbox {
 
   constructor(readonly node: SimulatedNode) {}
 
-  /** A flush begins, after this number of inputs. */
+  /** Call this before a flush, with the number of inputs since the last one. */
   begins(inputs: number): void {
     this.heldInputs = this.held.length === 0 ? 0 : this.heldInputs + inputs;
     this.sent = 0;
   }
 
-  /** The node crashed: waiting messages are lost. */
+  /** Drops the waiting messages, when the node has crashed. */
   lost(): void {
     const { pool } = this.node.context.network;
     for (const envelope of this.held) pool.release(envelope);

@@ -14,7 +14,7 @@ interface Waiting {
 }
 
 export class NodeReads {
-  /** Listeners of the driver for the next read. */
+  /** The driver's callback for the outcome of the next read. */
   onNext: ((answered: boolean) => void) | undefined;
   readonly #waiting: Waiting[] = [];
 
@@ -39,7 +39,7 @@ export class NodeReads {
     return status;
   }
 
-  /** The core says up to which ticket reads are answered, or refused. */
+  /** Ends the reads up to a ticket, which the core has answered or refused. */
   told(ticket: number, index: number, answered: boolean): void {
     let next = this.#waiting[0];
     while (next !== undefined && next.ticket <= ticket) {
@@ -53,7 +53,7 @@ export class NodeReads {
     }
   }
 
-  /** The node crashed: its reads get no response. */
+  /** Ends all pending reads without a response, when the node has crashed. */
   lost(): void {
     for (const { done } of this.#waiting) done?.(false);
     this.#waiting.length = 0;

@@ -14,11 +14,11 @@ export interface NodeSetup {
   readonly entries?: Uint8Array;
   /** Differences from the world's capacity. */
   readonly capacity?: Partial<Capacity>;
-  /** Every storage effect is durable when it returns. */
+  /** Whether every storage effect is durable when it returns. */
   readonly synchronous?: boolean;
-  /** The node stores terms and no payloads. */
+  /** Whether the node is a witness, which stores terms and no payloads. */
   readonly isWitness?: boolean;
-  /** The node has no configuration yet: it is to be added. */
+  /** Whether the node starts without a configuration, and is to be added. */
   readonly isStranger?: boolean;
 }
 

@@ -11,7 +11,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
 import type { SimulatedNode } from "../context.js";
 
-/** The first index of a node's log at its start. */
+/** The snapshot at which a node's log begins when the node starts. */
 export interface Base {
   readonly index: number;
   readonly term: number;
@@ -24,7 +24,7 @@ export interface Base {
 export interface Chunk {
   readonly index: number;
   readonly term: number;
-  /** Its offset in the snapshot. */
+  /** The chunk's offset in the snapshot. */
   readonly position: number;
   readonly last: boolean;
 }
@@ -61,7 +61,7 @@ export class NodeSnapshots {
   /** Whether chunks are refused for now. */
   busy = false;
   #incoming: IncomingSnapshot | null = null;
-  /** A durable snapshot that the core does not know of yet. */
+  /** Whether there is a durable snapshot that the core does not know of yet. */
   #untold = false;
 
   constructor(readonly node: SimulatedNode) {}
@@ -157,7 +157,7 @@ export class NodeSnapshots {
     this.#incoming = null;
   }
 
-  /** See CoreEffects.readSnapshot. */
+  /** Copies a piece of the snapshot for a follower, as `CoreEffects.readSnapshot` describes. */
   read(index: number, position: number, into: Uint8Array, witness: boolean): number {
     const { context, disk, id } = this.node;
     if (disk.snapshot === null || disk.snapshot.index < index) {
@@ -171,7 +171,7 @@ export class NodeSnapshots {
     return piece.length;
   }
 
-  /** See CoreEffects.writeSnapshot. */
+  /** Takes a chunk of a leader's snapshot, as `CoreEffects.writeSnapshot` describes. */
   write(chunk: Chunk, bytes: Uint8Array): number {
     if (this.busy) return -1;
     const { core, context, id } = this.node;

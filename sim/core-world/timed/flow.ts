@@ -15,17 +15,17 @@ import { isChunk, type Timeline, Transmitter } from "./timeline.js";
 export const FLOW = "data flows as fast as the line allows";
 const FLOOR = 0.8;
 
-/** Election timeouts in which the credit may adapt, and over which the rate is measured. */
+/** The election timeouts in which flow control may adapt, and then those over which the rate is measured. */
 const WARM_UP = 20;
 const MEASURED = 24;
 /** The rounding error of a round trip in whole ms: one for each direction, and one for the disk. */
 const ROUNDING = 3;
 
-/** The way to a follower and back. */
+/** The network path from the leader to a follower and back. */
 interface Path {
   /** In bytes per ms. */
   readonly bandwidth: number;
-  /** Of the link alone, in ms. */
+  /** The round trip of the link alone, without the disk, in ms. */
   readonly roundTrip: number;
   /** The duration of a sync on the follower, in ms. A write may wait for two. */
   readonly sync: number;
@@ -64,7 +64,7 @@ function allowedRate({ bandwidth, roundTrip, sync }: Path, window: number): numb
 /** One flow of a run. */
 interface Flow {
   readonly name: string;
-  /** In bytes per ms. */
+  /** The rate that bandwidth, window and round trip allow, in bytes per ms. */
   readonly allowed: number;
   /** The bytes that have arrived so far. */
   arrived(): number;
@@ -86,7 +86,10 @@ function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, fl
   }
 }
 
-/** A leader has more commands than it can send. A minority may have lasting faults, and round trips may change under load. */
+/**
+ * An experiment in which a leader has more commands than it can send. A minority may have lasting faults, and round
+ * trips may change under load.
+ */
 export const entryFlow: Experiment = (context) => {
   const { note, open, random, timeout } = context;
   const capacity = drawWindow(random);
@@ -144,7 +147,7 @@ function loseChunks(
   }
 }
 
-/** A follower needs a snapshot that is too large to arrive within the measurement. The leader may need that follower. */
+/** An experiment in which a follower, which the leader may need, gets a snapshot too large to arrive in time. */
 export const snapshotFlow: Experiment = (context) => {
   const { open, random, timeout } = context;
   const window = drawWindow(random);
@@ -177,13 +180,16 @@ export const snapshotFlow: Experiment = (context) => {
   timeline.until("the snapshot is installed", WARM_UP + MEASURED, () => far.counts.installs > 0);
 };
 
-/** Far more than a thin link carries in an election timeout. */
+/** A capacity with windows far larger than what a thin link carries in an election timeout. */
 const LARGE = { maxMessage: 64 * KIB, inflightBytes: 256 * KIB, uncommittedBytes: 256 * KIB, windowBytes: 512 * KIB };
 
 /** Election timeouts for which thin links stay full. */
 const SATURATED = 60;
 
-/** Bursts of commands, each after the previous one has arrived, and then more than the links carry. Some followers are behind thin links, which they may share. */
+/**
+ * An experiment with bursts of commands, each after the previous one has arrived, and then more than the links carry.
+ * Some followers are behind thin links, which they may share.
+ */
 export const thinLinks: Experiment = ({ note, open, random, timeout }) => {
   const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity: LARGE });
   const { followers, leader } = timeline.elect();

@@ -33,7 +33,7 @@ export function injectLastingFault(timeline: Timeline, node: SimNode, random: Ra
 /** How often a new command must commit, each time after another election timeout. */
 const ROUNDS = 12;
 
-/** The faults begin under load, and usually hit the leader too. */
+/** An experiment with faults that never end. They begin under load, and usually hit the leader too. */
 export const lastingFaults: Experiment = ({ note, open, random, timeout }) => {
   const timeline = open({ nodes: pick(random, [3, 3, 4, 5, 5, 7]) });
   const { nodes } = timeline.world;

@@ -21,7 +21,7 @@ const EXPERIMENTS = {
 } as const satisfies Record<string, Experiment>;
 
 export type ExperimentName = keyof typeof EXPERIMENTS;
-/** Consecutive seeds take these in rotation. */
+/** The names of the experiments, which consecutive seeds take in rotation. */
 export const EXPERIMENT_NAMES = Object.keys(EXPERIMENTS) as readonly ExperimentName[];
 
 /** Election timeouts, in ms. */

@@ -55,9 +55,9 @@ export class Timeline {
   readonly world: World;
   /** True time, in ms. */
   now = 0;
-  /** Nodes that must keep their roles. */
+  /** The nodes that must keep their roles, or else the run fails. */
   readonly steady = new Set<SimNode>();
-  /** Called in every ms, before the nodes flush: the clients. */
+  /** Called in every ms before the nodes flush, so that clients can act. */
   onTick: () => void = () => undefined;
   readonly #batches: boolean;
   readonly #timedLinks = new Map<Link, TimedLink>();
@@ -91,7 +91,7 @@ export class Timeline {
     timed.transmitter = transmitter ?? timed.transmitter;
   }
 
-  /** Changes both directions between two nodes. Without a bandwidth, that stays as it is. */
+  /** Sets the round trip between two nodes, and their bandwidth in both directions if one is given. */
   connect(one: SimNode, other: SimNode, roundTrip: number, bandwidth?: number): void {
     const transmitter = () => (bandwidth === undefined ? undefined : new Transmitter(bandwidth));
     this.setLink(one, other, roundTrip / 2, transmitter());
@@ -113,7 +113,7 @@ export class Timeline {
     this.#syncerOf(node).covers = 0;
   }
 
-  /** The disk of a node that is down returns to an older state: it loses its entries from an index on. */
+  /** Returns a stopped node's disk to an older state: it loses its entries from an index on. */
   rollBack(node: SimNode, from: number): void {
     node.disk.rollBack(from);
     this.#rolledBack.add(node.id);
