@@ -8,7 +8,7 @@ export type MutableState = { -readonly [Field in keyof CoreState]: number };
 
 const HIGH_WORD = 2 ** 32;
 
-/** The u32 at a word. Most are small, and stay integers for the engine. */
+/** The u32 at a word's index. Most values are small, and so stay integers in V8. */
 function u32(words: Int32Array, word: number): number {
   const value = words[word] as number;
   return value >= 0 ? value : value >>> 0;

@@ -15,20 +15,20 @@ export type { Region };
  * multiple of 8, and a length. They are valid only during the call: copy what you keep.
  */
 export interface CoreEffects {
-  /** Returns a StorageResult. */
+  /** Writes the term and the vote. Returns a StorageResult. */
   hardState(term: number, vote: number): number;
-  /** Returns a StorageResult. */
+  /** Removes the entries from `from` on. Returns a StorageResult. */
   truncate(from: number): number;
-  /** Returns a StorageResult. */
+  /** Appends entries to the log. Returns a StorageResult. */
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number;
-  /** Returns a StorageResult. */
+  /** Removes the entries up to `index`. Returns a StorageResult. */
   compact(index: number): number;
   /** Copies whole entries to this offset. Returns their bytes, 0 for later, below 0 for a failure. */
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number;
   send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void;
   arm(kind: number, delay: number, jitter: number): void;
   cancel(kind: number): void;
-  /** Returns 0, or anything else to stop the node. */
+  /** Applies a committed command. Returns 0, or anything else to stop the node. */
   apply(index: number, term: number, memory: Region, offset: number, length: number): number;
   /** Copies a piece of the snapshot. Returns its bytes, fewer than `capacity` only at its end, or a SnapshotResult. */
   readSnapshot(
@@ -90,10 +90,12 @@ export interface NodeUnderTest {
   readonly maxPayload: number;
 
   restoreHardState(term: number, vote: number): void;
-  /** Where the log begins. `configuration` is in wire form, empty if unknown. Storage holds the entries after
-   * `compacted`. */
+  /**
+   * Restores the snapshot at which the log begins. `configuration` is in wire form, and empty if unknown. Storage holds
+   * the entries after `compacted`.
+   */
   restoreSnapshot(index: number, term: number, configuration: Uint8Array, compacted: number): void;
-  /** Whole entries, at most `maxMessage` bytes. */
+  /** Restores whole entries of the log, at most `maxMessage` bytes at a time. */
   restoreEntries(entries: Uint8Array): void;
   start(now: number): void;
 
@@ -103,7 +105,7 @@ export interface NodeUnderTest {
   durableUpTo(index: number, term: number): number;
   unreachable(peer: number): number;
   read(now: number, kind: number): number;
-  /** `force`: even if the leader has no contact with a majority of the remaining voters. */
+  /** Proposes a configuration; with `force`, even without contact to a majority of the remaining voters. */
   reconfigure(configuration: Uint8Array, force?: boolean): number;
   transfer(now: number, target: number): number;
   snapshot(index: number, term: number, configuration: Uint8Array): number;
@@ -123,7 +125,7 @@ export interface NodeUnderTest {
 
 /** An engine that has loaded the module. */
 export interface CoreUnderTest {
-  /** Which engine: "v8". */
+  /** The engine's name, such as "v8". */
   readonly name: string;
   /** Digest of the module. */
   readonly sha256: string;

@@ -24,17 +24,17 @@ export class EngineError extends Error {
 /** The command that builds the firmware. */
 export const HOW_TO_BUILD = "node host/tools/firmware.mjs";
 
-/** From sim/ of the sources, and from dist/sim/. */
+/** Where the built firmware may be: relative to sim/ in the sources, and to dist/sim/. */
 const CANDIDATES = ["../../build/firmware", "../../../build/firmware"];
 
 interface Process {
-  /** Directory of build/firmware/. */
+  /** The engine's directory within build/firmware/. */
   readonly directory: string;
   readonly image: string;
   readonly command: (image: string) => Command;
 }
 
-/** A CPU like an ESP32-C3's, without its atomics. */
+/** The command that runs an image on an emulated CPU like an ESP32-C3's, without its atomics. */
 function emulated(image: string): Command {
   const machine = ["-M", "virt", "-cpu", "lowrisc-ibex", "-bios", "none"];
   const quiet = ["-display", "none", "-serial", "none", "-monitor", "none", "-parallel", "none"];

@@ -158,7 +158,7 @@ class WasmNode implements NodeUnderTest {
   }
 }
 
-/** A compiled core on the engine at hand. */
+/** A compiled core on the WebAssembly engine that runs this code. */
 export class WasmCore implements CoreUnderTest {
   readonly name = "v8";
   readonly sha256: string;

@@ -43,7 +43,7 @@ const NO_INPUTS: ReadonlySet<ExportName> = new Set([
   "invariants",
 ]);
 
-/** Tapes the effects of a node, and passes them on. */
+/** Records the effects of a node on the tape, and passes them on. */
 class TapedEffects implements Effects {
   constructor(
     readonly recorder: Recorder,
@@ -124,7 +124,7 @@ class TapedEffects implements Effects {
     came.add(FrameKind.EFFECT + this.recorder.importNumber(name), this.number, words, bytes);
   }
 
-  /** Tapes a response with the bytes that were written. */
+  /** Records an effect's response on the tape, with the bytes that were written. */
   #respond(response: number, position?: number): number {
     const length = position === undefined ? 0 : Math.max(response, 0);
     const { tape, instance } = this.recorder;
@@ -253,7 +253,7 @@ export class Recorder implements CoreUnderTest {
   readonly #imports: ReadonlyMap<string, number>;
   readonly #taken = new Set<number>();
 
-  /** `capture` is the number of a call whose details are recorded. */
+  /** Starts a recording. `capture` is the number of a call whose details are kept. */
   constructor(
     numbering: Numbering,
     readonly capture: number | null = null,
@@ -284,7 +284,7 @@ export class Recorder implements CoreUnderTest {
     return this.#imports.get(name) ?? unknownName(name);
   }
 
-  /** A call has ended; `arena` copies its node's arena. */
+  /** Captures the details of the call that has just ended, if it is the wanted one. `arena` copies its node's arena. */
   settled(arena: () => Uint8Array): void {
     if (this.tape.calls - 1 !== this.capture) return;
     this.captured = { came: this.came.frames.slice(), arena: arena() };

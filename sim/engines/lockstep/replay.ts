@@ -39,7 +39,7 @@ function play(core: RemoteCore, tape: Tape, from: number, to: number): string {
   }
 }
 
-/** Sends a TAPE. Returns the digest so far. */
+/** Sends a TAPE frame with this request, and returns the engine's digest so far. */
 function mark(core: RemoteCore, what: number): string {
   const { memory, offset } = core.conversation.request(FrameKind.TAPE, 0, [what, 0]);
   return digestAt(memory.words, (offset >>> 2) + 2);

@@ -16,14 +16,13 @@ export class Tape {
   #length = 0;
   /** Where each call ends. */
   readonly #ends: number[] = [];
-  /** After each call. */
+  /** The digest after each call. */
   readonly #digests: string[] = [];
   readonly #titles: string[] = [];
   #inputs = 0;
   readonly #digest = new Digest();
   readonly #frame = new FrameBuffer();
 
-  /** Calls taped. */
   get calls(): number {
     return this.#ends.length;
   }
@@ -35,7 +34,7 @@ export class Tape {
   digest(call: number): string {
     return this.#digests[call] ?? "";
   }
-  /** A call in words. */
+  /** A description of a call, for people. */
   title(call: number): string {
     return this.#titles[call] ?? "";
   }
@@ -44,15 +43,15 @@ export class Tape {
     return this.#sent.subarray(this.#ends[from - 1] ?? 0, this.#ends[to - 1] ?? 0);
   }
 
-  /** A request; it is a call once it has ended. */
+  /** Records a request. It counts as a call once it has ended. */
   request(kind: number, node: number, words: readonly number[], bytes: Uint8Array): void {
     this.#add(kind, node, words, bytes);
   }
-  /** The response to an effect of the request. */
+  /** Records the response to an effect of the current request. */
   respond(node: number, response: number, bytes = NO_BYTES): void {
     this.#add(FrameKind.RESPONSE, node, [response, 0], bytes);
   }
-  /** The request ended with these frames. */
+  /** Completes the current request with the frames that came back. */
   end(title: string, came: FrameBuffer, isInput: boolean): void {
     if (isInput) this.#inputs++;
     this.#digest.words(came.words, 0, came.words.length);
@@ -60,7 +59,7 @@ export class Tape {
     this.#digests.push(this.#digest.hex());
     this.#titles.push(title);
   }
-  /** The request did not end, and is removed from the tape. */
+  /** Removes the current request, which did not end, from the tape. */
   cut(): void {
     this.#length = this.#ends.at(-1) ?? 0;
   }

@@ -13,7 +13,7 @@ export class RemoteFault extends Error {
   override readonly name = "DrivenFault";
   constructor(
     message: string,
-    /** A FaultKind. */
+    /** The kind of the fault, a FaultKind. */
     readonly kind: number,
   ) {
     super(message);

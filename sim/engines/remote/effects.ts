@@ -4,7 +4,6 @@ import type { CoreEffects } from "../core-under-test.js";
 import type { Frame } from "./frames.js";
 import { padded, region } from "./region.js";
 
-/** A response with bytes. */
 export interface BytesResponse {
   readonly status: number;
   readonly bytes: Uint8Array;
@@ -26,7 +25,7 @@ function number(frame: Frame, index: number): number {
   return (word(frame, index + 1) >>> 0) * HIGH_WORD + (word(frame, index) >>> 0);
 }
 
-/** The position of the bytes of an import with this many arguments. */
+/** Where the bytes begin in the frame of an import with this many arguments. */
 function bytesBehind(frame: Frame, count: number): number {
   return frame.offset + padded(4 * count);
 }

@@ -18,7 +18,7 @@ export class FrameBuffer {
   get frames(): Uint8Array {
     return this.#region.bytes.subarray(0, this.#length);
   }
-  /** The same as words. */
+  /** The frames written so far as 32-bit words, not copied. */
   get words(): Int32Array {
     return this.#region.words.subarray(0, this.#length >>> 2);
   }

@@ -49,7 +49,7 @@ export class RemotePipe {
   readonly #child: ChildProcess;
   readonly #to: number;
   readonly #from: number;
-  /** Its standard error. */
+  /** The descriptor from which the process's standard error is read. */
   readonly #complaint: number;
   #open = true;
 
@@ -70,7 +70,7 @@ export class RemotePipe {
     for (const file of [to.read, from.write]) closeSync(file);
   }
 
-  /** Writes all of it. */
+  /** Writes all of `bytes` to the process, and blocks meanwhile. */
   write(bytes: Uint8Array): void {
     for (let done = 0; done < bytes.length; ) {
       try {

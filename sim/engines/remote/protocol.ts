@@ -14,7 +14,7 @@ export const FrameKind = {
   TAPE: 9,
   REPLY: 16,
   FAULT: 17,
-  /** Plus the import's number. */
+  /** The frame kind of an effect, to which the import's number is added. */
   EFFECT: 64,
 } as const;
 
@@ -39,5 +39,5 @@ export const FaultKind = {
 /** Bytes before the contents of a frame, and of a reply. */
 export const FRAME_HEADER = 8;
 export const REPLY_HEADER = 16;
-/** In the reply to a CREATE, before the Node. */
+/** The bytes before the Node struct in the reply to a CREATE. */
 export const CREATED_HEADER = 8;
