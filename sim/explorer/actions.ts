@@ -18,9 +18,9 @@ export type Action =
   | { readonly do: "stop"; readonly node: number }
   | { readonly do: "crash" | "restart" | "lose disk" | "snapshot" | "fire timer"; readonly node: number }
   | { readonly do: "pause"; readonly node: number; readonly on: boolean }
-  /** The links between a node and all others. */
+  /** Cuts or restores the links between a node and all others. */
   | { readonly do: "cut off" | "connect"; readonly node: number }
-  /** The links between two nodes. */
+  /** Cuts or heals the links between two nodes. */
   | { readonly do: "cut" | "heal"; readonly from: number; readonly to: number }
   | { readonly do: "heal all" }
   /** Links heal, nodes restart, and everything in flight completes. Then a node must lead and respond. */
@@ -90,13 +90,13 @@ function reads(branch: Branch, node: number): Step[] {
   return [{ do: "READ", node, kind: ReadKind.INDEX, client: idleClient(branch), key: 0 }];
 }
 
-/** A node whose core has stopped is a process that has to end first. */
+/** The steps that restart a node. One that is up with a stopped core has to crash first. */
 function restarts(branch: Branch, id: number): Step[] {
   const restart = { do: "RESTART", node: id } as const;
   return branch.world.node(id).isUp ? [{ do: "CRASH", node: id, keep: 0, torn: 0 }, restart] : [restart];
 }
 
-/** A leader sends a heartbeat; another node looks at its clock, and finds that it has waited long enough. */
+/** The steps that fire a node's timer: a leader's heartbeat, or another node's election timeout. */
 function fires(branch: Branch, node: number): Step[] {
   if (!branch.world.node(node).isUp) return [];
   const { core, deadlines } = branch.world.node(node);

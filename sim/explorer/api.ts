@@ -24,14 +24,14 @@ import { explain } from "./why/why.js";
 export interface Cursor {
   readonly branch: number;
   readonly tick: number;
-  /** Where there are several positions at a tick; the last of them unless stated. */
+  /** The position, if there are several at this tick. By default, the last of them. */
   readonly position?: number | undefined;
 }
 
 export interface Look extends Cursor {
-  /** Time goes on where the branch ends. */
+  /** Whether time goes on where the branch ends. */
   readonly runs: boolean;
-  /** Entries that each log shows. */
+  /** The number of entries that each log shows. */
   readonly entries: number;
   readonly lastIndex?: number | undefined;
   /** The node whose state is shown, too. */
@@ -184,7 +184,7 @@ export class Api {
     }));
   }
 
-  /** The news in words, from the `first`th on, counted from 0. */
+  /** Describes `count` of a branch's noteworthy events, from number `first` on, counted from 0. */
   news(id: number, first: number, count: number): Told[] {
     const { history } = this.#session.entry(id).branch;
     const last = Math.min(history.news.length, first + count);
@@ -209,13 +209,13 @@ async function through(bytes: Uint8Array, stream: CompressionStream | Decompress
   return new Uint8Array(await new Response(piped).arrayBuffer());
 }
 
-/** Text that fits into a link: compressed, in characters that need no escape there. */
+/** Compresses text for a link, into characters that need no escape there. */
 async function pack(text: string): Promise<string> {
   const packed = await through(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
   return toText(packed).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** @throws {Error} when it is no packed text */
+/** @throws {Error} if the argument was not made by `pack` */
 async function unpack(packed: string): Promise<string> {
   try {
     const bytes = toBytes(packed.replaceAll("-", "+").replaceAll("_", "/"));

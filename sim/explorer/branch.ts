@@ -35,8 +35,10 @@ export class Branch {
     this.#recorder = recorder;
   }
 
-  /** A world as its settings have it, before anything happens.
-   * @param run its world and clients, if they are there already */
+  /**
+   * Begins a branch with the world of these settings, before anything happens.
+   * @param run its world and clients, if they are there already
+   */
   static begin(core: CoreUnderTest, settings: Settings, run?: OpenRun): Branch {
     const replay = new Replay({ settings }, core, run);
     return new Branch(core, settings, replay, new Recorder(replay.world));
@@ -51,7 +53,7 @@ export class Branch {
   get history(): History {
     return this.#recorder.history;
   }
-  /** Nodes that stand still. */
+  /** The nodes that are paused. */
   get paused(): ReadonlySet<number> {
     return this.#recorder.paused;
   }
@@ -83,7 +85,7 @@ export class Branch {
     this.history.violation = { at: this.history.length, rule: LINEARIZABILITY, detail: result.explanation.text };
   }
 
-  /** All faults end: the cluster has to recover. */
+  /** Ends all faults, and checks that the cluster recovers. */
   recover(): void {
     for (const node of this.paused) this.pause(node, false);
     if (!this.isOver) this.record(() => recover(this.run));
@@ -104,12 +106,12 @@ export class Branch {
     }
   }
 
-  /** From here on, the history shows the world's time. */
+  /** Hands the branch over to the scheduler: from here on, the history shows the world's time. */
   steer(): void {
     this.history.steeredFrom = Math.min(this.history.steeredFrom, this.history.length);
   }
 
-  /** Lets a node stand still, or go on: it counts from the next step on. */
+  /** Pauses or resumes a node, from the next step on. */
   pause(node: number, on: boolean): void {
     if (on) this.#recorder.paused.add(node);
     else this.#recorder.paused.delete(node);
@@ -120,7 +122,7 @@ export class Branch {
     this.history.desiredMembers.push({ since: this.history.length, desired });
   }
 
-  /** Another run that is this one up to a position. */
+  /** A new branch that repeats this one up to a position. */
   fork(position: number): Branch {
     const { history } = this;
     const replay = new Replay({ settings: this.settings }, this.core);

@@ -25,7 +25,7 @@ export function divergenceOf(one: History, other: History): Divergence {
   return { position: low, tick: one.moment(low, Moment.TICK), next: [nextOf(one, low), nextOf(other, low)] };
 }
 
-/** The next thing that happened after a position, time that passes aside. */
+/** The next event after a position, not counting the passing of time. */
 function nextOf(history: History, position: number): string {
   const row = history.told.find(position) + 1;
   return row < history.told.length ? describeMoment(history, history.told.at(row, 0)) : "";

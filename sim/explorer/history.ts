@@ -12,7 +12,7 @@ import { Table } from "./table.js";
 
 /** Columns of a position. */
 export const Moment = {
-  /** When it is shown, in ms from the beginning. */
+  /** When the position is shown, in ms from the beginning. */
   TICK: 0,
   /** True time that has passed in the world, in ms. */
   ELAPSED: 1,
@@ -33,9 +33,9 @@ export const Moment = {
 
 /** Columns of a node's row. */
 export const NodeColumn = {
-  /** From which position on it holds. */
+  /** The position from which on the row holds. */
   SINCE: 0,
-  /** A NodeBit for each thing that is so. */
+  /** The node's flags, as NodeBit values. */
   BITS: 1,
   ROLE: 2,
   TERM: 3,
@@ -51,7 +51,7 @@ export const NodeColumn = {
   SNAPSHOT: 11,
   /** Id of the entry whose configuration is in force; 0 for the first one. */
   CONFIGURATION: 12,
-  /** When its timers fire, in the world's true time; UNARMED if they do not. */
+  /** When the node's timers fire, in the world's true time; UNARMED if they do not. */
   ELECTION: 13,
   HEARTBEAT: 14,
   /** Writes in flight to the disk. */
@@ -59,11 +59,11 @@ export const NodeColumn = {
   /** Pending reads. */
   READS: 16,
   TRANSFER: 17,
-  /** Status code with which its core stopped; 0 while it works. */
+  /** The status code with which the node's core stopped; 0 while it works. */
   FAILURE: 18,
-  /** When it last heard from a leader, or began to wait, in the world's true time. */
+  /** When the node last heard from a leader, or began to wait, in the world's true time. */
   HEARD: 19,
-  /** How many reads it has answered, and how often it has truncated its log. */
+  /** How many reads the node has answered, and how often it has truncated its log. */
   READS_ANSWERED: 20,
   TRUNCATIONS: 21,
   size: 22,
@@ -71,22 +71,22 @@ export const NodeColumn = {
 
 export const NodeBit = {
   UP: 1,
-  /** Lost with its disk. */
+  /** The node is lost with its disk. */
   LOST: 2,
-  /** It is in the configuration that it has in force. */
+  /** The node is a member of the configuration that it has in force. */
   MEMBER: 4,
-  /** It stands still: nothing reaches it, and its timers do not fire. */
+  /** The node is paused: nothing reaches it, and its timers do not fire. */
   PAUSED: 8,
   WITNESS: 16,
-  /** Its group is quiescent. */
+  /** The node's group is quiescent. */
   QUIET: 32,
-  /** It learns: it gets the log and does not vote. */
+  /** The node is a learner: it gets the log and does not vote. */
   LEARNER: 64,
 } as const;
 
-/** Columns of a message, which lies in the row before its number. */
+/** The columns of a message's row. The row's index is the message's number minus one. */
 export const MessageColumn = {
-  /** The position that the step led to in which it was made, left its node, and was no more; 0 if it has not yet. */
+  /** The positions at which the message was made, left its node, and ended; 0 if it has not yet. */
   MADE: 0,
   LEFT: 1,
   ENDED: 2,
@@ -96,12 +96,12 @@ export const MessageColumn = {
   KIND: 6,
   FLAGS: 7,
   TERM: 8,
-  /** The offset and the length of its bytes. */
+  /** The offset and the length of the message's bytes. */
   OFFSET: 9,
   LENGTH: 10,
-  /** Number in the order in which its link took messages. */
+  /** The message's sequence number on its link. */
   NTH: 11,
-  /** When it was held up, and when it was let go, the last time; 0 if it never was. */
+  /** The positions at which the message was last delayed, and last released; 0 if it never was. */
   HELD: 12,
   FREED: 13,
   size: 14,
@@ -111,12 +111,12 @@ export const MessageColumn = {
 export const Delivery = {
   IN_FLIGHT: 0,
   DELIVERED: 1,
-  /** Its receiver was down. */
+  /** The message's receiver was down. */
   UNHEARD: 2,
   DROPPED: 3,
-  /** Its link was cut, or lost it. */
+  /** The message's link was cut, or lost it. */
   CUT: 4,
-  /** Its sender crashed before it left. */
+  /** The message's sender crashed before it left. */
   NEVER_LEFT: 5,
 } as const;
 
@@ -127,9 +127,9 @@ export const LinkState = { WELL: 0, HINDERED: 1, CUT: 2 } as const;
 /** Positions from one list of the messages in flight to the next. */
 export const LIST_EVERY = 256;
 
-/** How a run ended that broke a rule. */
+/** The broken rule that ended a run. */
 export interface Violation {
-  /** The position at which it showed. */
+  /** The position at which the violation showed. */
   readonly at: number;
   readonly rule: string;
   readonly detail: string;
@@ -138,7 +138,7 @@ export interface Violation {
 export class History {
   readonly steps: TraceStep[] = [];
   moments = new Table(Moment.size);
-  /** By id; the first one is empty. */
+  /** The table of each node's rows, by id. The one at index 0 is empty. */
   nodes: Table[] = [];
   messages = new Table(MessageColumn.size);
   links = new Table(LinkColumn.size);
@@ -169,7 +169,7 @@ export class History {
     return this.moments.at(position, column);
   }
 
-  /** As the simulator's command prints it. */
+  /** The run's digest at a position, as the simulator's command prints it. */
   digestAt(position: number): string {
     const digits = (column: number) => (this.moment(position, column) >>> 0).toString(16).padStart(8, "0");
     return digits(Moment.DIGEST) + digits(Moment.DIGEST + 1);
@@ -189,7 +189,7 @@ export class History {
     return this.#node(node).at(this.rowOf(node, position), column);
   }
 
-  /** Nodes that stand still at a position. */
+  /** The nodes that are paused at a position. */
   pausedAt(position: number): number[] {
     const ids = [...this.nodes.keys()].filter((id) => id > 0);
     return ids.filter((id) => (this.node(id, position, NodeColumn.BITS) & NodeBit.PAUSED) !== 0);

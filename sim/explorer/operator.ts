@@ -12,7 +12,6 @@ import type { SimNode } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
 
-/** The desired members. */
 export interface DesiredMembers {
   readonly voters: readonly number[];
   readonly learners: readonly number[];

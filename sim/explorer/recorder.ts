@@ -13,7 +13,7 @@ import { STEP_TICKS } from "./scene/scene.js";
 import { Table } from "./table.js";
 import { effectsAt } from "./text/effect-text.js";
 
-/** The columns whose changes are news. */
+/** The columns whose changes make an event noteworthy. */
 const NEWS = [NodeColumn.ROLE, NodeColumn.TERM, NodeColumn.LEADER, NodeColumn.COMMIT, NodeColumn.WRITTEN] as const;
 
 const LINK_STEPS: readonly string[] = ["BLOCK", "UNBLOCK", "HINDER", "RELIEVE"];
@@ -35,15 +35,15 @@ function isRoutine(step: Step): step is Routine {
 }
 
 export class Recorder implements MessageObserver {
-  /** Nodes that stand still. */
+  /** The nodes that are paused. */
   readonly paused: Set<number>;
-  /** Whether a step is begun and not written down yet. */
+  /** Whether a step has begun and is not recorded yet. */
   #isOpen = false;
   #isCrash = false;
   #step: Step | null = null;
   #elapsed = 0;
   #message = 0;
-  /** Made, and not on their links yet. */
+  /** The messages that were made, and are not on their links yet. */
   #waiting: Envelope[] = [];
   readonly #row = new Int32Array(NodeColumn.size);
   readonly #moment = new Int32Array(Moment.size);
@@ -64,7 +64,7 @@ export class Recorder implements MessageObserver {
     else this.#begin();
   }
 
-  /** A step begins, so the previous one is complete. */
+  /** Records the beginning of a step, which completes the previous one. */
   readonly tap: Tap = (step, hold) => {
     this.settle();
     this.history.steps.push({ step, hold });
@@ -84,7 +84,7 @@ export class Recorder implements MessageObserver {
     this.#look();
   }
 
-  /** Nobody listens any more. */
+  /** Stops observing the world. */
   close(): void {
     this.world.tap = null;
     this.world.network.pool.observer = null;
@@ -144,7 +144,7 @@ export class Recorder implements MessageObserver {
     this.#waiting = this.#waiting.filter(({ nth }) => nth === 0);
   }
 
-  /** A message that is let go leaves anew. */
+  /** Records a step that delays or releases a message. A released message counts as sent again. */
   #holdUp(): void {
     const step = this.#step;
     if (step?.do !== "HOLD_UP" && step?.do !== "LET_GO") return;
@@ -170,7 +170,7 @@ export class Recorder implements MessageObserver {
     if (history.length % LIST_EVERY === 0) history.lists[history.length / LIST_EVERY] = this.#inFlight();
   }
 
-  /** Two steps are no events: the passing of time, and a timer that finds the leader in contact. */
+  /** Records the step as an event, unless it is the passing of time, or a timer that finds the leader in contact. */
   #tell(): void {
     const step = this.#step;
     if (step === null || (step.do === "ADVANCE" && step.node === 0)) return;
@@ -286,7 +286,7 @@ export class Recorder implements MessageObserver {
     return deadline === UNARMED ? UNARMED : Math.max(0, deadline - node.clock + this.#elapsed);
   }
 
-  /** An entry may lose its name when a crash takes it back before anybody has seen it. */
+  /** Records the terms of new entries. The tree forgets them if a crash undoes an entry that no other node has seen. */
   #nameTerms(tip: number): void {
     const { terms } = this.history;
     const { tree } = this.world;
@@ -300,7 +300,7 @@ export class Recorder implements MessageObserver {
     this.#look();
   }
 
-  /** Goes on where the history ends: the world is as it was then. */
+  /** Continues an existing history. The world must be in the state in which that ends. */
   #resume(): void {
     const { history, world } = this;
     this.#elapsed = history.moment(history.length, Moment.ELAPSED);

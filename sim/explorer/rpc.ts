@@ -13,7 +13,7 @@ export interface Call {
 export type Reply =
   | { readonly id: number; readonly result: unknown }
   | { readonly id: number; readonly error: string }
-  /** The core is there. */
+  /** Announces that the worker has loaded the core. */
   | { readonly id: 0; readonly core: { readonly sha256: string; readonly bytes: number } };
 
 /** The API as the page sees it: every response comes later. */

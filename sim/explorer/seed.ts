@@ -11,7 +11,7 @@ export interface Seed {
   readonly seed: number;
   readonly nodes: number;
   readonly steps: number;
-  /** As --faults takes it. */
+  /** The faults, as the flag `--faults` takes them. */
   readonly faults: string;
   readonly sessions: boolean;
   readonly liveness: boolean;
@@ -25,7 +25,7 @@ function optionsOf({ faults, ...rest }: Seed): SettingsOptions {
 }
 
 /**
- * Takes a run.
+ * Runs the simulator's random driver for a seed, and records it as a branch.
  * @throws {Error} when a flag is out of its range
  */
 export function runSeed(core: CoreUnderTest, seed: Seed): Branch {

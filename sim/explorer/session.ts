@@ -17,12 +17,12 @@ import { Scheduler } from "./scenario/scheduler.js";
 import { runSeed, type Seed } from "./seed.js";
 import { Director, type Outline, type Situation } from "./situations/director.js";
 
-/** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
+/** The maximum number of steps for one frame, so that a long pause of the page does not end in a long wait. */
 const MAX_STEPS_PER_LOOK = 2000;
-/** Most steps of one run: some hundred bytes of memory each. */
+/** The maximum number of steps in a run. Each takes some hundred bytes of memory. */
 export const MAX_STEPS = 1_000_000;
 
-/** Ms of the world within which a leader is elected, if ever. */
+/** How long to wait for a leader's election, in simulated ms. */
 const LONGEST_ELECTION = 120_000;
 
 /** Whether a node knows a leader, and that its first entry is committed. */
@@ -33,13 +33,13 @@ function isSettled({ core: { state } }: SimNode): boolean {
 /** A run, and where it comes from. */
 export interface BranchEntry {
   readonly branch: Branch;
-  /** The action with which it forked from another branch. */
+  /** The action with which the branch forked from another one. */
   readonly name: string;
   /** The branch that it forked from, and the position; null for the first one. */
   readonly from: { readonly branch: number; readonly position: number } | null;
-  /** Its actions from the very beginning; null if it began as a trace. */
+  /** The user's actions from the very beginning; null if the branch began as a trace. */
   readonly deeds: ScenarioStep[] | null;
-  /** Set if it is a situation of the guide to Raft. */
+  /** The outline of the situation, if the branch is one from the guide to Raft. */
   readonly outline?: Outline;
 }
 
@@ -126,7 +126,7 @@ export class Session {
 
   /**
    * Lets time pass at the end of a branch, up to a tick.
-   * @returns false if more was due than one look may take
+   * @returns false if more was due than one frame may take
    */
   run(id: number, tick: number): boolean {
     const { branch } = this.entry(id);
@@ -176,7 +176,7 @@ export class Session {
     this.branches.length = 0;
   }
 
-  /** The previous run is closed only now, so that a failure to open loses nothing. */
+  /** Replaces the open run with a new one. The old one is closed only now, so a failure to open loses nothing. */
   #enter(first: BranchEntry, preset: Preset = { nodes: 1, seed: 0 }): void {
     this.close();
     this.branches.push(first);
@@ -184,7 +184,7 @@ export class Session {
     this.runs++;
   }
 
-  /** Does something when so much time has passed in the world. */
+  /** Takes an action once the world's time has reached `at`. */
   #do({ deeds, branch }: BranchEntry, at: number, action: Action): boolean {
     branch.steer();
     const after = branch.history.length;
@@ -233,7 +233,7 @@ function steered(core: CoreUnderTest, preset: Preset): BranchEntry {
   return { branch, name: "Beginning", from: null, deeds: [] };
 }
 
-/** Lets a run go on; gives its memory back if that fails. */
+/** Runs `fill` on a branch, and releases the branch's memory if that throws. */
 function filled(branch: Branch, fill: (branch: Branch) => void): Branch {
   try {
     fill(branch);

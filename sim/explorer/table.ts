@@ -10,7 +10,7 @@ export class Table {
     this.#cells = new Int32Array(width * FIRST_ROWS);
   }
 
-  /** Rows. */
+  /** The number of rows. */
   get length(): number {
     return this.#length;
   }

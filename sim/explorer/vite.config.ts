@@ -6,7 +6,7 @@ import { writeNotices } from "../../host/tools/package/notices.mjs";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
-/** There is no Node in a browser: what the page needs of it has a stand-in, and anything else fails the build. */
+/** A plugin that replaces the Node modules that the page needs with stand-ins, and fails the build on others. */
 function withoutNode(): Plugin {
   return {
     name: "without-node",

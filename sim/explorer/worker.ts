@@ -33,7 +33,7 @@ async function respond({ args, id, method }: Call): Promise<void> {
   }
 }
 
-/** The first message is the address of the core. */
+/** Handles the page's messages. The first one is the address of the core. */
 self.onmessage = ({ data }: MessageEvent<Call | string>) => {
   if (typeof data !== "string") {
     void respond(data);

@@ -18,7 +18,7 @@ interface Props {
   readonly core: Promise<Core>;
 }
 
-/** The address whose run the player has: it is kept while the page shows the cluster of its node. */
+/** The address whose run the player has open. It is kept while the page shows the running cluster. */
 let opened: string | undefined;
 
 export function App({ core, player }: Props) {
@@ -100,7 +100,7 @@ export function App({ core, player }: Props) {
   );
 }
 
-/** A trace may be dropped anywhere. */
+/** Lets the user open a trace by dropping its file anywhere on the page. */
 function useDrops(onDo: (what: () => Promise<void>) => void, player: Player): void {
   useEffect(() => {
     const over = (event: DragEvent) => event.preventDefault();

@@ -15,7 +15,7 @@ export interface Core {
 
 export interface Client {
   readonly remote: Remote;
-  /** Which core the worker runs; fails if there is none. */
+  /** The core that the worker runs. It rejects if the worker could not load one. */
   readonly core: Promise<Core>;
 }
 

@@ -35,7 +35,7 @@ export function FailurePage({ file }: { readonly file: string }) {
 
 const nameOf = (member: number) => (member === 0 ? "The model" : `Member ${member}`);
 
-/** A line gains a comma when another follows it, which is no change of its value. */
+/** Drops a line's trailing comma, which it gains when another line follows although its value is unchanged. */
 const withoutComma = (line: string) => line.replace(/,$/, "");
 
 function Run({ failure }: { readonly failure: FailureFile }) {

@@ -9,7 +9,7 @@ export interface Point {
 
 /** Where a node stands, and on which side there is room for what belongs to it: no messages pass there. */
 export interface NodePosition extends Point {
-  /** Its name stands above it; else below. */
+  /** Whether the node's name is drawn above it, and not below. */
   readonly isUp: boolean;
   /** 1 where there is room on its right, -1 on its left. */
   readonly aside: 1 | -1;
@@ -32,18 +32,18 @@ const MAX_GROWTH = 1.45;
 /** The dimensions that follow from the picture's space. */
 export interface Frame {
   readonly width: number;
-  /** By how much words are larger than the rest: where the picture is small, they are still to be read. */
+  /** The scale of text relative to the rest, so that it stays readable in a small picture. */
   readonly text: number;
 }
 
-/** @param room in px */
+/** @param room the space for the picture, in px */
 export function frameFor(room: { readonly width: number; readonly height: number }): Frame {
   const width = Math.round(Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, (HEIGHT * room.width) / room.height)));
   const scale = Math.min(room.width / width, room.height / HEIGHT);
   return { width, text: Math.min(MAX_GROWTH, Math.max(1, MIN_TEXT / (TEXT * scale))) };
 }
 
-/** Nodes by id: those of the cluster in a ring, the first one at the top; the others wait at the lower corners. */
+/** The position of each node by id: members in a ring, the first at the top, and the others at the lower corners. */
 export function positionsOf(
   nodes: readonly Pick<NodeView, "id" | "member">[],
   width: number,

@@ -51,7 +51,7 @@ function onKey(player: Player, event: KeyboardEvent): boolean {
   }
 }
 
-/** The next message that is in flight. */
+/** Selects the next message that is in flight. */
 function selectMessage(player: Player): void {
   const { scene, selection } = player.state;
   const serials = scene?.messages.filter(({ delivery }) => delivery !== "lost").map(({ serial }) => serial) ?? [];
@@ -60,7 +60,7 @@ function selectMessage(player: Player): void {
   if (next !== undefined) player.select({ message: next });
 }
 
-/** The newest entry of the selected node, or of who has most; the one before it where one is selected. */
+/** Selects the newest entry of the selected node or the longest log; or the one before the selected entry. */
 function selectEntry(player: Player): void {
   const { scene, selection } = player.state;
   if (scene === null) return;

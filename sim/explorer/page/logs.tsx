@@ -5,7 +5,7 @@ import { useEffect, useRef } from "preact/hooks";
 import type { EntryView, NodeView, Scene } from "../scene/scene.js";
 import { nodeIn, type Selection } from "./player.js";
 
-/** Width of an entry with its gap, and of what stands before them, in px. */
+/** The width of an entry with its gap, and of the label before the entries, in px. */
 const ENTRY = 64;
 const HEAD = 92;
 const MIN_ENTRIES = 4;
@@ -15,7 +15,7 @@ interface Props {
   readonly scene: Scene;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
-  /** How many entries there is room for. */
+  /** Called with the number of entries that there is room for. */
   readonly onRoom: (entries: number) => void;
   /** Shows logs up to another index; the newest ones if undefined. */
   readonly onScroll: (lastIndex: number | undefined) => void;
@@ -150,7 +150,7 @@ function LogTable({ onRoom, onScroll, onSelect, scene, selection }: Props) {
   );
 }
 
-/** Drawn anew when a step was taken, not while messages fly. */
+/** The table of logs, redrawn only when a step was taken, and not while messages move. */
 export const Logs = memo(LogTable, (before, after) => {
   const [a, b] = [before.scene, after.scene];
   const isSameRun = a.position === b.position && a.length === b.length && a.digest === b.digest;

@@ -1,9 +1,9 @@
 /** The navigation between the parts of the page. */
 
-/** Whether a node of a running cluster serves this page: it says so in it. */
+/** Whether a node of a running cluster serves this page, which it marks with a meta tag. */
 export const servedByNode = document.querySelector('meta[name="metalraft-node"]') !== null;
 
-/** Whether an address shows that cluster, and not a simulated one. */
+/** Whether an address shows the running cluster, and not a simulated one. */
 export function isLive(hash: string): boolean {
   return servedByNode && (hash === "" || hash === "#cluster");
 }

@@ -31,7 +31,7 @@ export function seedOf(parameters: URLSearchParams): Seed {
   };
 }
 
-/** The core that the address names, which lies beside the page; undefined for the page's own. */
+/** The URL of the core that the page's address names, beside the page; undefined for the default core. */
 export function coreOf(hash: string): string | undefined {
   const name = new URLSearchParams(hash.replace(/^#/, "")).get("core");
   if (name === null) return undefined;
@@ -53,7 +53,7 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
   else await openCluster(player, { ...FIRST, nodes: numberOf(parameters, "nodes", FIRST.nodes) });
 }
 
-/** A new cluster, whose time runs. */
+/** Opens a new cluster, and starts its time. */
 export async function openCluster(player: Player, preset: Preset): Promise<void> {
   await player.open(async (remote) => {
     await remote.begin(preset);
@@ -62,7 +62,7 @@ export async function openCluster(player: Player, preset: Preset): Promise<void>
   player.play(true);
 }
 
-/** A situation of the guide to Raft, which waits at the end of its first step. */
+/** Opens a situation of the guide to Raft, paused at the end of its first step. */
 async function openSituation(player: Player, name: string): Promise<void> {
   await player.open(async (remote) => {
     await remote.situation(name);
@@ -71,8 +71,10 @@ async function openSituation(player: Player, name: string): Promise<void> {
   });
 }
 
-/** Shows how an opened run ends: there is the fault, if it has one.
- * @param open answers what is to be said of it, if anything */
+/**
+ * Opens a run, and shows its end, where a broken rule would be.
+ * @param open opens the run, and resolves with a notice about it, or null
+ */
 async function openRun(player: Player, open: (remote: Remote) => Promise<string | null>): Promise<void> {
   let remark: string | null = null;
   await player.open(async (remote) => {
@@ -117,7 +119,7 @@ export async function linkTo({ remote, state }: Player): Promise<string | null> 
   return url.href.length > LONGEST_LINK ? null : url.href;
 }
 
-/** Hands a branch to the person as a trace file. */
+/** Downloads the current branch as a trace file. */
 export async function saveTrace({ remote, state }: Player): Promise<void> {
   const text = await remote.save(state.branch);
   const link = document.createElement("a");

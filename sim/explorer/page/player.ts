@@ -18,7 +18,7 @@ export type Selection =
   | { readonly entry: number; readonly of: number }
   | null;
 
-/** A branch that is shown beside the one where one is. */
+/** A branch that is shown beside the current one, for comparison. */
 export interface Other {
   readonly branch: number;
   readonly divergence: Divergence;
@@ -31,7 +31,7 @@ export interface PlayerState {
   readonly branches: readonly BranchView[];
   readonly other: Other | null;
   readonly isPlaying: boolean;
-  /** Ms of the world in one of a watch. */
+  /** The playback speed: simulated ms per real ms. */
   readonly speed: number;
   readonly selection: Selection;
   readonly why: Explanation | null;
@@ -61,7 +61,7 @@ export class Player {
     why: null,
     notice: null,
   };
-  /** Entries that each log shows. */
+  /** The number of entries that each log shows. */
   entries = 16;
   /** The last index that the logs show; the newest if undefined. */
   lastIndex: number | undefined;
@@ -71,9 +71,9 @@ export class Player {
   #asking: Promise<void> | null = null;
   #isStale = false;
   #isHalting = false;
-  /** An action is in flight. Time stands still for it: a frame would move the end of the run past the action. */
+  /** Whether an action is in flight. Time stops for it, or a frame would move the run's end past the action. */
   #isActing = false;
-  /** Another run is being opened: until it is there, nothing is asked of the one that gives way. */
+  /** Whether another run is being opened. Meanwhile, no scene of the old one is requested. */
   #isOpening = false;
   /** Whether time goes on where the branch ends: a trace stops there until it is asked to go on. */
   #goesOn = false;
@@ -100,7 +100,7 @@ export class Player {
 
   /**
    * Lets the worker open another run, and shows it. If that fails, all is as it was.
-   * @param open answers where to begin; at the beginning of the run if nowhere
+   * @param open resolves with the point to show, or with undefined for the beginning of the run
    */
   async open(open: (remote: Remote) => Promise<Cursor | undefined>): Promise<void> {
     this.#set({ isPlaying: false });
@@ -181,7 +181,7 @@ export class Player {
     this.#set({ speed });
   }
 
-  /** Stops time, once all has happened that is due by now: what is done next is done at the end. */
+  /** Stops time once everything due by now has happened, so that the next action is taken at the branch's end. */
   async #halt(): Promise<void> {
     if (!this.state.isPlaying) return;
     this.#isHalting = true;
@@ -203,7 +203,7 @@ export class Player {
 
   // Actions.
 
-  /** Does something here and now; where it is not the end of a branch, a new branch begins. */
+  /** Takes an action at the current point. Unless that is the end of a branch, a new branch begins. */
   act(action: Action): Promise<void> {
     return this.#enqueue(async () => {
       this.#isActing = true;
@@ -248,7 +248,7 @@ export class Player {
     void this.look();
   }
 
-  /** Asks why a node is what it is. */
+  /** Asks for the explanation of a node's role, vote or commit index. */
   async ask(node: number, topic: Topic): Promise<void> {
     await this.#halt();
     const { branch, scene } = this.state;
@@ -277,7 +277,7 @@ export class Player {
     if (notice !== null) this.#timer = window.setTimeout(() => this.#set({ notice: null }), NOTICE_TIME);
   }
 
-  /** Asks for the scene of the moment. */
+  /** Requests the scene of the current moment from the worker. */
   look(): Promise<void> {
     if (this.#isOpening) return Promise.resolve();
     if (this.#asking === null) this.#asking = this.#ask();

@@ -16,7 +16,7 @@ interface Simulator {
 
 let simulator: Simulator | undefined;
 
-/** The worker is started when it is first needed, and kept. */
+/** The simulator, whose worker is started when it is first needed, and then kept. */
 function simulation(): Simulator {
   if (simulator === undefined) {
     const { core, remote } = startWorker(coreOf(location.hash));

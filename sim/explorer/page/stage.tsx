@@ -26,7 +26,7 @@ interface Props {
 }
 
 interface StageProps extends Props {
-  /** The scene of the tour that is on; null if none is. */
+  /** The index of the tour's current lesson; null outside the tour. */
   readonly lesson: number | null;
   readonly onLesson: (lesson: number | null) => void;
 }
@@ -138,7 +138,7 @@ function Pictures({ player, scene, state: { branches, isPlaying, other, selectio
   );
 }
 
-/** Whether a node is something else in another branch: what its timers and messages do aside. */
+/** Whether a node's state differs in another branch, apart from its timers and messages. */
 function differs(one: Scene["nodes"][number], other: Scene["nodes"][number] | undefined): boolean {
   if (other === undefined) return true;
   const same = ["up", "role", "term", "commit", "last", "leader", "member"] as const;

@@ -31,11 +31,11 @@ const CAPACITY: Capacity = {
 export const SPARES = 2;
 /** The most nodes that a preset begins with. */
 export const MAX_PRESET_NODES = 7;
-/** Steps that a steered run is said to have; its trace has those that it has. */
+/** The nominal number of steps in a steered run's settings. Its trace has the steps that were really taken. */
 const STEPS = 1_000_000;
 
 export interface Preset {
-  /** 1 to MAX_PRESET_NODES. */
+  /** The number of nodes, from 1 to MAX_PRESET_NODES. */
   readonly nodes: number;
   readonly seed: number;
 }

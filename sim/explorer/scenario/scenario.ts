@@ -38,7 +38,7 @@ const scenarioSchema = v.object({
   core: v.string(),
   stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_PRESET_NODES)), seed: whole }),
   deeds: v.pipe(v.array(v.object({ after: whole, upTo: whole, at: whole, action: actionSchema })), v.maxLength(10_000)),
-  /** Its total steps, and the digest that they must produce. */
+  /** The scenario's total number of steps, and the digest that they must produce. */
   length: whole,
   digest: v.string(),
 });

@@ -12,7 +12,7 @@ import { MessageColumn, Moment, NodeColumn } from "../history.js";
 import { nextChange } from "../operator.js";
 import { LATENCY, SPREAD, WRITE_TIME } from "./preset.js";
 
-/** Ms from one thing that the operator does to the next. */
+/** The pause between two actions of the operator, in simulated ms. */
 const OPERATOR_PAUSE = 500;
 
 /** An event that happens by itself, and its time. */
@@ -21,7 +21,7 @@ interface Due {
   readonly step: Step;
 }
 
-/** How long a message is in flight: always the same for the same one. */
+/** How long a message is in flight. It depends only on the message's number. */
 export function latencyOf(serial: number): number {
   return LATENCY + ((Math.imul(serial, 0x9e3779b1) >>> 16) % SPREAD);
 }
@@ -131,7 +131,7 @@ export class Scheduler {
     }
   }
 
-  /** The operator looks again after a while. */
+  /** The operator's next change of members, which is due after a pause. */
   *#ofOperator(): Generator<Due> {
     const { history, world } = this.branch;
     const latest = history.desiredMembers.at(-1);

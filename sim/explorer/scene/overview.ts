@@ -6,7 +6,7 @@ import { type History, Moment, NodeBit, NodeColumn } from "../history.js";
 /** A node's state in its lane. */
 export const Lane = { FOLLOWS: 0, CAMPAIGNS: 1, LEADS: 2, DOWN: 3, OUTSIDE: 4 } as const;
 
-/** The kinds of events. */
+/** The kinds of events that the timeline marks. */
 export const Mark = {
   COMMIT: 0,
   ELECTION: 1,
@@ -26,7 +26,7 @@ export const Mark = {
 export interface Overview {
   readonly lanes: Int32Array;
   readonly marks: Int32Array;
-  /** Up to where it goes. */
+  /** The position up to which the overview goes. */
   readonly position: number;
 }
 

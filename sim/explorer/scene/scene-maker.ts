@@ -22,9 +22,9 @@ const MAX_MESSAGES = 400;
 export interface View {
   readonly run: number;
   readonly position: number;
-  /** At or after that of the position. */
+  /** The moment to show, at or after the tick of the position. */
   readonly tick: number;
-  /** Entries that each log shows. */
+  /** The number of entries that each log shows. */
   readonly entries: number;
   /** The last index that is shown; the newest if undefined. */
   readonly lastIndex?: number | undefined;
@@ -163,7 +163,7 @@ function messagesOf(history: History, position: number, tick: number): MessageVi
   return [...shown, ...justLost(history, position, tick)].map((serial) => messageView(history, serial, position));
 }
 
-/** Messages that were lost on a cut link only now: they are seen to leave. */
+/** The messages that a cut link has only just lost, which are still shown leaving their sender. */
 function justLost(history: History, position: number, tick: number): number[] {
   const serials: number[] = [];
   for (let serial = history.moment(position, Moment.MESSAGES); serial > 0; serial--) {
@@ -201,7 +201,7 @@ function messageView(history: History, serial: number, position: number): Messag
   };
 }
 
-/** Links that are not well. */
+/** The links that are cut or hindered at a position. */
 function linksOf(history: History, position: number): LinkView[] {
   const { links } = history;
   const states = new Map<number, LinkView>();

@@ -16,9 +16,9 @@ export interface EntryView {
   readonly term: number;
   readonly kind: "command" | "start" | "members";
   readonly text: string;
-  /** On this node's disk, where a crash leaves it. */
+  /** Whether the entry is on this node's disk, and so survives a crash. */
   readonly durable: boolean;
-  /** Known to this node to be committed. */
+  /** Whether this node knows the entry to be committed. */
   readonly committed: boolean;
   readonly applied: boolean;
 }
@@ -28,15 +28,15 @@ export interface NodeView {
   readonly up: boolean;
   readonly lost: boolean;
   readonly paused: boolean;
-  /** In the leader's configuration. */
+  /** Whether the node is in the leader's configuration. */
   readonly member: boolean;
   readonly learner: boolean;
   readonly witness: boolean;
-  /** Why its core stopped; null while it works. */
+  /** Why the node's core stopped; null while it works. */
   readonly failure: string | null;
   readonly role: RoleWord;
   readonly term: number;
-  /** Whom it gave its vote in this term; 0 if nobody. */
+  /** The candidate that the node voted for in this term; 0 for none. */
   readonly vote: number;
   readonly leader: number;
   readonly commit: number;
@@ -53,7 +53,7 @@ export interface NodeView {
   readonly transferTarget: number;
   /** The timer that fires next: which, and the ms left of how many. */
   readonly timer: { readonly kind: "election" | "heartbeat"; readonly left: number; readonly of: number } | null;
-  /** Its log within the window. */
+  /** The node's log entries within the visible window. */
   readonly entries: readonly EntryView[];
   /** The contents of its state machine, if they were requested. */
   readonly state: readonly (readonly [key: string, value: string])[];
@@ -84,17 +84,17 @@ export interface ViolationView {
 }
 
 export interface Scene {
-  /** Which of the runs it belongs to that were opened since the page was loaded. */
+  /** The number of the run that the scene belongs to, among those opened since the page was loaded. */
   readonly run: number;
   readonly position: number;
-  /** Steps that there are. */
+  /** The total number of steps in the run. */
   readonly length: number;
   readonly tick: number;
-  /** Of all that has happened up to here: 16 hexadecimal digits, as the simulator's command prints them. */
+  /** The digest of the run up to here: 16 hexadecimal digits, as the simulator's command prints them. */
   readonly digest: string;
   /** Whether time goes on after the last step; a trace ends there until it is continued. */
   readonly steered: boolean;
-  /** When something changes next; infinite if nobody knows yet. */
+  /** The tick of the next change; infinite if that is not known yet. */
   readonly nextTick: number;
   readonly endTick: number;
   readonly nodes: readonly NodeView[];
@@ -109,7 +109,7 @@ export interface Scene {
   readonly window: readonly [first: number, last: number];
   /** The last event. */
   readonly step: string;
-  /** Things worth telling that happened up to here, and in all. */
+  /** The number of noteworthy events up to here, and in the whole run. */
   readonly news: readonly [here: number, all: number];
   readonly violation: ViolationView | null;
 }

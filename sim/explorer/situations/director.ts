@@ -18,7 +18,7 @@ export interface Situation {
   readonly nodes: number;
   /** The mutant of the core that lacks the situation's rule. */
   readonly mutant: string;
-  /** The checks that would stop that core before its harm shows. */
+  /** The checks that would stop the mutant core before its harm shows. */
   readonly warnings: readonly string[];
   readonly beats: readonly Beat[];
 }

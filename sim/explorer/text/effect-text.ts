@@ -44,7 +44,7 @@ function electionEffects({ after, before }: Change, node: number): (string | fal
   ];
 }
 
-/** A request is rejected for its term, or by the reply that the step has made. */
+/** Describes a step's rejection of a request: because of its term, or by the reply that the step made. */
 function rejection(history: History, position: number, { before }: Change): string | false {
   const request = history.moment(position, Moment.MESSAGE);
   const kind = request === 0 ? undefined : history.message(request, MessageColumn.KIND);

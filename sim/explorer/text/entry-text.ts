@@ -5,9 +5,9 @@ import { decodeEnvelope, isEnvelope } from "../../../host/session/envelope.js";
 import type { LogTree } from "../../base/log-tree.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "../../core-world/clients/register-command.js";
 
-/** Requests are numbered from 1 on; a text of four letters is a larger number than any of them. */
+/** The bound on request numbers, which tells them from free text: four letters make a larger number. */
 const MAX_REQUESTS = 1 << 24;
-/** Longest text of a free command that is shown: that of the longest that the page lets write. */
+/** The maximum length of a free-text command that is shown, which is also the most that the page accepts. */
 const LONGEST = 200;
 const FIRST_KEY = "a".charCodeAt(0);
 

@@ -5,9 +5,9 @@ import { EMPTY_LOG } from "../../base/log-tree.js";
 import type { Branch } from "../branch.js";
 import { entryText } from "./entry-text.js";
 
-/** Entries that are looked at, the newest first. */
+/** The maximum number of entries that are searched for values, newest first. */
 const MAX_ENTRIES = 400;
-/** Keys that are shown. */
+/** The maximum number of keys that are shown. */
 const MAX_KEYS = 16;
 
 /** The newest values of keys: of the log that ends in an entry, as far as it is applied. */

@@ -8,7 +8,7 @@ import { readMatch } from "../text/message-fields.js";
 import type { Cause } from "./explanation.js";
 import type { Heard, Past } from "./past.js";
 
-/** @param entry one that the node holds to be committed at the position */
+/** @param entry the index of an entry that the node considers committed at the position */
 export function whyCommitted(past: Past, node: number, position: number, entry: number): Cause[] {
   const at = past.reached(node, position, NodeColumn.COMMIT, entry);
   // Others may have been committed with it: a leader counts disks for the last of them.
@@ -25,7 +25,7 @@ export function whyCommitted(past: Past, node: number, position: number, entry: 
   return [...byMajority(past, leader, led, entry), told];
 }
 
-/** A leader commits what a majority has on disk, and with it all that stands before it in the log. */
+/** Explains a leader's commit: a majority has the entry on disk, or a later one. */
 function byMajority(past: Past, leader: number, at: number, entry: number): Cause[] {
   const commit = past.get(leader, at, NodeColumn.COMMIT);
   const causes = byDisks(past, leader, at, commit);
@@ -71,7 +71,7 @@ function firstReplies(past: Past, leader: number, range: readonly [number, numbe
   return telling.filter(({ from }, i) => telling.findIndex((other) => other.from === from) === i);
 }
 
-/** Where an entry comes from. */
+/** Explains where an entry comes from. */
 function request(past: Past, leader: number, at: number, index: number): Cause {
   const { settings, world } = past.branch;
   let entry = past.get(leader, at, NodeColumn.WRITTEN);

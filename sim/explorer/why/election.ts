@@ -6,7 +6,7 @@ import { nodes } from "../lists.js";
 import type { Cause } from "./explanation.js";
 import type { Past } from "./past.js";
 
-/** From when on a node has wanted to lead, up to a position at which it does or asks. */
+/** The position at which a node began the campaign that it is in, or has won, at `position`. */
 function begun(past: Past, node: number, position: number): number {
   const rows = past.history.nodes[node];
   let row = past.history.rowOf(node, position);

@@ -4,7 +4,7 @@
 export type Topic =
   | "role"
   | "vote"
-  /** The latest entry that it holds to be committed. */
+  /** Why the node considers its latest committed entry committed. */
   | "commit"
   | { readonly entry: number };
 
@@ -16,6 +16,6 @@ export interface Cause {
 
 export interface Explanation {
   readonly question: string;
-  /** In the order in which it happened; the last one is what was asked about. */
+  /** The chain of events in the order in which they happened. The last one is what was asked about. */
   readonly causes: readonly Cause[];
 }

@@ -9,7 +9,7 @@ import { type History, MessageColumn, Moment, NodeColumn } from "../history.js";
 export interface Heard {
   readonly serial: number;
   readonly from: number;
-  /** The position to which its arrival led. */
+  /** The position to which the message's arrival led. */
   readonly at: number;
 }
 
@@ -77,19 +77,19 @@ export class Past {
     return this.history.message(serial, column);
   }
 
-  /** Ms from one position to another, as the world counts them. */
+  /** The simulated time from one position to another, in ms. */
   between(from: number, to: number): number {
     return this.history.moment(to, Moment.ELAPSED) - this.history.moment(from, Moment.ELAPSED);
   }
 
-  /** How many vote where a node's configuration is in force. */
+  /** The number of voters in the configuration that a node has in force at a position. */
   voters(node: number, position: number): number {
     const { world } = this.branch;
     const configuration = world.configurationBytes(this.get(node, position, NodeColumn.CONFIGURATION));
     return membersOf(configuration).filter(({ roles }) => (roles & 1) !== 0).length;
   }
 
-  /** "7/3" for the end of a node's log: index and term. */
+  /** The index and the term of a node's last entry at a position. */
   end(node: number, position: number): { readonly index: number; readonly term: number } {
     const tip = this.get(node, position, NodeColumn.WRITTEN);
     return { index: this.branch.world.tree.index(tip), term: this.history.terms[tip] ?? 0 };

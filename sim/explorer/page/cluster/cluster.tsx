@@ -16,10 +16,10 @@ const NOWHERE: NodePosition = { x: 0, y: 0, isUp: false, aside: 1 };
 interface Props {
   readonly picture: Picture;
   readonly selection: Selection;
-  /** Nodes that are something else in the branch beside. */
+  /** The nodes whose state differs in the branch that is shown for comparison. */
   readonly differing: readonly number[];
   readonly onSelect: (selection: Selection) => void;
-  /** Cuts a link, or heals it; links of a running cluster are out of reach. */
+  /** Cuts or heals a link. Omitted for a running cluster, whose links the page cannot change. */
   readonly onToggleLink?: (from: number, to: number, isCut: boolean) => void;
 }
 

@@ -4,7 +4,7 @@ import type { MessageView } from "../../scene/scene.js";
 import type { MessageName } from "../../text/message-fields.js";
 import { between, type Point } from "../geometry.js";
 
-/** How far a message comes that nobody has delivered yet, and one that its link loses. */
+/** How far along its link a message is drawn while it is undelivered, and when its link loses it. */
 const NEARLY = 0.96;
 const HALFWAY = 0.5;
 

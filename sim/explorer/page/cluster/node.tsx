@@ -5,11 +5,11 @@ import { type NodePosition, RADIUS } from "../geometry.js";
 
 const RING = RADIUS + 7;
 const AROUND = 2 * Math.PI * RING;
-/** Around one that is selected. */
+/** The radius of the halo around a selected node. */
 const HALO = RING + 6;
 /** Radius of a node that has no part in the cluster. */
 const SPARE = 26;
-/** From one line of text to the next. */
+/** The distance from one line of text to the next. */
 const LINE = 20;
 
 /** A node's role in a word or two. */
@@ -24,7 +24,7 @@ export function wordFor(node: NodeView): string {
   return node.role;
 }
 
-/** The class that its looks follow from. */
+/** The CSS class for a node's state. */
 function looksOf(node: NodeView): string {
   if (node.lost || !node.up || node.failure !== null) return "down";
   if (!node.member) return "spare";
@@ -97,10 +97,10 @@ export function Node({ differs, isSelected, node, onSelect, position }: Props) {
 
 interface NameProps {
   readonly word: string;
-  /** Null for a node that has no part in any. */
+  /** The node's term; null for a node that takes no part in the cluster. */
   readonly term: number | null;
   readonly isUp: boolean;
-  /** How far from the middle of the node it begins. */
+  /** The distance of the label from the middle of the node. */
   readonly from: number;
 }
 
@@ -127,7 +127,7 @@ interface DiskProps {
   readonly position: NodePosition;
 }
 
-/** Beside its node: filled while something is being written to it, crossed out when it is lost. */
+/** A node's disk: filled while it is being written to, and crossed out when it is lost. */
 function Disk({ isBusy, isLost, position: { aside, isUp } }: DiskProps) {
   const away = (RING + 1) * Math.SQRT1_2;
   return (

@@ -24,9 +24,9 @@ async function attempt(act: () => Promise<boolean>, refused: string): Promise<st
 
 interface EntryProps {
   readonly name: string;
-  /** The latest that is known of the key: it is read again when that grows. */
+  /** The key's latest known revision. The key is read again when that grows. */
   readonly revision: number;
-  /** Called when somebody begins to write another value, and when that is over. */
+  /** Called when the user begins to edit the value, and when that ends. */
   readonly onEdit: (isEdited: boolean) => void;
 }
 
@@ -101,7 +101,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
   );
 }
 
-/** Asks before it deletes. */
+/** A button that deletes a key after asking for confirmation. */
 function Delete({ name, onDelete }: { readonly name: string; readonly onDelete: () => void }) {
   const [isAsking, setAsking] = useState(false);
   return (
@@ -121,7 +121,7 @@ function Delete({ name, onDelete }: { readonly name: string; readonly onDelete: 
   );
 }
 
-/** Time between two looks at a lease, in ms. */
+/** The interval between reads of a lease, in ms. */
 const LEASE_INTERVAL = 2000;
 
 function LeaseNote({ id }: { readonly id: string }) {

@@ -48,7 +48,7 @@ export function KeyRow({ entry, isOpen, onEdit, onOpen }: Props) {
   );
 }
 
-/** A value is read once for each revision: the list, which has none, is read whenever any key changes. */
+/** The start of a key's value, read once per revision. The list, which is reread at every change, has no values. */
 function usePreview(key: string | undefined, revision: number): string {
   const [preview, setPreview] = useState("");
   useEffect(() => {

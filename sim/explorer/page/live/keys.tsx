@@ -8,13 +8,13 @@ import { SignIn } from "./sign-in.js";
 import { type Entry, type Listing, listKeys } from "./store.js";
 
 const FIRST = 100;
-/** More than anybody reads: a longer prefix finds more. */
+/** The maximum number of rows in the key browser. A longer prefix finds further keys. */
 const MAX_ROWS = 2000;
 
 interface Props {
   /** Up to where this node has applied the log: when it grows, keys may have changed. */
   readonly commit: number;
-  /** Keys that there are. */
+  /** The number of keys in the store. */
   readonly count: number;
   readonly onSignIn: (login: Login) => void;
 }
@@ -55,7 +55,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
   const [limit, setLimit] = useState(FIRST);
   const [isLeaving, setLeaving] = useState(false);
   const [open, setOpen] = useState<string | null>(null);
-  /** The entry for which somebody is writing another value: it stays, whatever the list has. */
+  /** The entry whose value the user is editing. It stays on screen, whatever the list has. */
   const [edited, setEdited] = useState<Entry | null>(null);
   const { denial, listing, problem } = useListing(prefix, limit, commit, isLeaving);
   const goTo = (name: string | null) => {
@@ -115,7 +115,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
   );
 }
 
-/** The folders above a prefix, each a way back. */
+/** The breadcrumb of the folders above a prefix. */
 function Path({ onOpen, prefix }: { readonly prefix: string; readonly onOpen: (path: string) => void }) {
   if (!prefix.includes("/")) return null;
   const folders = [...prefix.matchAll(/[^/]*\//g)].map(({ 0: name, index }) => ({

@@ -73,9 +73,9 @@ function Banner({ detail, headline, level }: Health) {
 
 interface ShownProps {
   readonly looks: readonly Look[];
-  /** The latest of them. */
+  /** The latest sample of the cluster's state. */
   readonly cluster: ClusterBody;
-  /** Why there is no later one. */
+  /** The reason why there is no later sample of the cluster's state. */
   readonly alarm: Health | null;
   readonly onSignIn: (login: Login) => void;
 }

@@ -4,7 +4,7 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../../host/base/fs-errors.js";
 import { toText } from "../../../base/bytes.js";
 
-/** ms after which a response is no longer waited for. */
+/** The time limit for a response, in ms. */
 const TIMEOUT = 10_000;
 
 const errorSchema = v.object({
@@ -13,7 +13,7 @@ const errorSchema = v.object({
   definite: v.optional(v.boolean(), false),
 });
 
-/** The node does not do it; its message says why. */
+/** The node has refused a request, and the message says why. */
 export class Refused extends Error {
   constructor(
     readonly status: number,
@@ -26,12 +26,12 @@ export class Refused extends Error {
     super(message);
   }
 
-  /** Whether it knows who asks, and does not allow them this. */
+  /** Whether the node knows the caller, and denies this request. */
   get isDenied(): boolean {
     return this.status === 403;
   }
 
-  /** Whether it may do it for somebody who signs in. Certificates are not shown by the page, but by the browser. */
+  /** Whether signing in may help. It does not if a certificate is missing, which only the browser can show. */
   get asksForUser(): boolean {
     return (this.status === 401 || this.status === 403) && this.reason !== "no certificate";
   }
@@ -42,10 +42,10 @@ export interface Login {
   readonly password: string;
 }
 
-/** Forgotten when the page is closed. */
+/** The user who has signed in. The login is forgotten when the page is closed. */
 let login: Login | null = null;
 
-/** From now on requests come from this user; from nobody if it is null. */
+/** Sends all further requests as this user, or anonymously if it is null. */
 export function speakAs(user: Login | null): void {
   login = user;
 }
@@ -69,12 +69,12 @@ export async function ask(path: string, request: RequestInit = {}): Promise<unkn
   throw new Refused(response.status, error, message, definite);
 }
 
-/** ms until a question is asked again. */
+/** The pause before a request is repeated, in ms. */
 const PAUSE = 1000;
 
 /**
  * Asks until there is a response: a node may be away for a while.
- * @returns what ends it
+ * @returns a function that stops the attempts
  */
 export function retryUntilResponse<Reply>(
   question: () => Promise<Reply>,

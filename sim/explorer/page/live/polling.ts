@@ -6,21 +6,21 @@ import { CLUSTER_PATH, type ClusterBody, clusterSchema } from "../../../../host/
 import { ask, describeError, Refused } from "./node.js";
 
 const INTERVAL = 1000;
-/** Looks that are kept for rates. */
+/** The number of samples that are kept for computing rates. */
 const MAX_LOOKS = 61;
 
-/** How the cluster was at a moment, in ms of the page's clock. */
+/** A sample of the cluster's state, with its time in ms of the page's clock. */
 export interface Look {
   readonly at: number;
   readonly cluster: ClusterBody;
 }
 
 export interface Polled {
-  /** The latest last. */
+  /** The recent samples of the cluster's state, latest last. */
   readonly looks: readonly Look[];
-  /** Why nothing new is known. */
+  /** Why the last poll failed; null if it succeeded. */
   readonly problem: string | null;
-  /** Whether that is because the node reaches no majority. `problem` is its error then. */
+  /** Whether the poll failed because the node reaches no majority. `problem` is the node's error then. */
   readonly lacksQuorum: boolean;
   /** The error of a node that serves only users. It is not asked again until somebody signs in. */
   readonly denial: string | null;

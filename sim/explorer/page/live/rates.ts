@@ -8,7 +8,7 @@ export function committed({ members }: ClusterBody): number {
   return Math.max(0, ...members.map(({ status }) => status?.commit ?? 0));
 }
 
-/** Entries committed in a second, from one look to the next. */
+/** The entries committed per second, between each sample and the next. */
 export function commitRates(looks: readonly Look[]): number[] {
   return looks.slice(1).map((look, i) => {
     const before = looks[i] as Look;
@@ -24,7 +24,7 @@ export function rateOf(looks: readonly Look[], id: number, count: (status: Membe
   return first === null || last === null ? null : perSecond(count(first), count(last), now.at - before.at);
 }
 
-/** The time since the first of the latest looks that all found no leader, in ms. */
+/** The time for which the latest samples have found no leader, in ms. */
 export function leaderlessTime(looks: readonly Look[]): number {
   const first = looks[looks.findLastIndex(({ cluster }) => leaderOf(cluster).leader !== 0) + 1];
   return first === undefined ? 0 : (looks.at(-1) ?? first).at - first.at;
@@ -34,7 +34,7 @@ function statusOf({ cluster }: Look, id: number): MemberStatus | null {
   return cluster.members.find((member) => member.id === id)?.status ?? null;
 }
 
-/** A node that was started again counts from 0. */
+/** The rate of a counter per second, and 0 if it has fallen: a restarted node counts from 0. */
 function perSecond(from: number, to: number, ms: number): number {
   return (Math.max(0, to - from) * 1000) / Math.max(1, ms);
 }

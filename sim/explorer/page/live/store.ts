@@ -5,7 +5,7 @@ import { toText } from "../../../base/bytes.js";
 import { ask, Refused } from "./node.js";
 
 const entrySchema = v.object({
-  /** Text, or, where the bytes are none, base64. */
+  /** The key as text. If its bytes are not UTF-8, it comes as base64 instead. */
   key: v.optional(v.string()),
   keyBase64: v.optional(v.string()),
   value: v.optional(v.string()),
@@ -27,7 +27,7 @@ export interface Listing {
   readonly more: boolean;
 }
 
-/** Rows of a listing for each request that it may take: a large folder costs one. */
+/** A listing may make one request for this many of its rows. A large folder costs one request. */
 const ROWS_PER_REQUEST = 4;
 
 const leaseSchema = v.object({ ttl: v.number(), granted: v.number() });
@@ -106,7 +106,7 @@ type Change =
 /**
  * Changes a key unless somebody else has since it was read; returns whether it was changed. Not through the key's own
  * address, in which a browser would resolve ".." before it asks.
- * @param revision that it was read at; null if there was no such key
+ * @param revision the revision at which the key was read; null if there was no such key
  */
 export async function change(key: string, revision: number | null, then: Change): Promise<boolean> {
   const compare = [revision === null ? { key, absent: true } : { key, revision }];

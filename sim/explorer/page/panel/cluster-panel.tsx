@@ -32,7 +32,7 @@ export function sentenceFor(scene: Scene): string {
 const RECOVERY =
   "All links heal, and all nodes run again. Then somebody has to lead, and to answer: a rule that is checked now";
 
-/** Whether a node could be helped. */
+/** Whether a node has a fault that can be undone: it is down, paused or stopped, but not lost. */
 function isHurt({ failure, lost, paused, up }: NodeView): boolean {
   return !lost && (!up || paused || failure !== null);
 }

@@ -6,7 +6,7 @@ import { type Asking, WhyButton } from "./why-button.js";
 
 interface Props extends Asking {
   readonly index: number;
-  /** The node in whose log it is. */
+  /** The node whose log has the entry. */
   readonly of: number;
   readonly scene: Scene;
 }

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef } from "preact/hooks";
 
-/** @param what another thing is brought into sight anew */
+/** @param what the element is scrolled into view again whenever this value changes */
 export function useInSight<Element extends HTMLElement = HTMLElement>(what: unknown) {
   const shown = useRef<Element>(null);
   useEffect(() => shown.current?.scrollIntoView({ block: "nearest" }), [what]);

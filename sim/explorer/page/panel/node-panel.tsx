@@ -27,7 +27,7 @@ function Do({ action, children, hint, onAct }: DoProps) {
   );
 }
 
-/** Buttons that have to do with the same thing. */
+/** A named group of related buttons. */
 function Group({ children, name }: { readonly name: string; readonly children: ComponentChildren }) {
   return (
     <fieldset class="group">

@@ -13,18 +13,18 @@ const BLOCK = 128;
 const BEYOND = 6;
 /** Height of the list before it is known, in px. */
 const FIRST_HEIGHT = 260;
-/** Ms for which the list stays where somebody has scrolled it. */
+/** How long the list stays where the user has scrolled it, in ms. */
 const READING_TIME = 3000;
 
 interface Props {
   readonly player: Player;
   readonly branch: number;
   readonly scene: Scene;
-  /** The last position that the branch beside has, too. */
+  /** The last position that the branch shown for comparison shares with this one. */
   readonly divergence: number | undefined;
 }
 
-/** Lines by block, asked for once. */
+/** A cache of the list's lines, which requests each block of them once. */
 class Lines {
   readonly #blocks = new Map<number, readonly Told[]>();
   readonly #asked = new Map<number, number>();
@@ -35,7 +35,7 @@ class Lines {
     readonly onNew: () => void,
   ) {}
 
-  /** A line, if it is known; else it will be. */
+  /** A line if it is cached; otherwise it requests the line's block, and returns undefined. */
   at(line: number, all: number): Told | undefined {
     const block = Math.floor(line / BLOCK);
     const told = this.#blocks.get(block)?.[line % BLOCK];
@@ -79,7 +79,7 @@ function useScrolling(here: number, all: number) {
     onRead();
     setRead((event.currentTarget as HTMLElement).scrollTop);
   };
-  /** Somebody touches the list, or goes through it by keys. */
+  /** Keeps the list in place for a while, when the user touches it or moves through it by keys. */
   const onRead = () => {
     readUntil.current = Math.max(readUntil.current, performance.now() + READING_TIME);
   };

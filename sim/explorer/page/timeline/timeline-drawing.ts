@@ -2,7 +2,7 @@
 
 import { Lane, Mark, type Overview } from "../../scene/overview.js";
 
-/** A run from its beginning on, as far as it was asked for. */
+/** The timeline's data for a run, from its beginning up to the last position that was requested. */
 export class Track {
   readonly lanes: number[][] = [];
   readonly marks: number[] = [];
@@ -45,7 +45,7 @@ export interface Colours {
 const MARK = 7;
 const MARKS = 3 * MARK + 2;
 const SCALE = 14;
-/** The thickest bar of a lane, where there are few. */
+/** The maximum height of a lane's bar, which it reaches when there are few lanes. */
 const MAX_TALL = 16;
 /** The least distance from one number of the scale to the next, in px. */
 const MIN_APART = 70;
@@ -70,7 +70,7 @@ const SHOWN: Readonly<Record<number, { readonly colour: keyof Colours; readonly 
   [Mark.COMMIT]: { colour: "good", row: 2 },
 };
 
-/** Nodes that the line shows: those that ever belonged to the cluster. */
+/** The nodes that the timeline shows: those that ever belonged to the cluster. */
 export function lanesOf({ lanes }: Track): number[] {
   return lanes.flatMap((lane, id) => (lane.some((_, i) => i % 2 === 1 && lane[i] !== Lane.OUTSIDE) ? [id] : []));
 }
@@ -96,7 +96,7 @@ export function drawTimeline(context: CanvasRenderingContext2D, track: Track, en
   drawScale(context, x, frame);
 }
 
-/** Numbers in steps of 1, 2 or 5, and zeros. */
+/** Draws the timeline's scale, in steps of 1, 2 or 5 times a power of ten. */
 function drawScale(context: CanvasRenderingContext2D, x: (tick: number) => number, frame: Frame): void {
   const { colours, from, height, to, unit, width } = frame;
   const min = (((to - from) / unit.ticks) * MIN_APART) / width;

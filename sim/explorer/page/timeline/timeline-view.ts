@@ -3,12 +3,12 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isTyping } from "../keys.js";
 
-/** The least time that can be looked at, in ms. */
+/** The shortest range that the timeline can show, in ms. */
 const MIN_VIEW = 500;
 /** The zoom factor of one notch of the wheel. */
 export const ZOOM_STEP = 1.25;
 
-/** Two fingers on the line: how far apart they are, and where between them the line is held. */
+/** Tracks a pinch on the timeline: the distance of two fingers, and the point between them. */
 export class Fingers {
   readonly #fingers = new Map<number, number>();
 
@@ -31,7 +31,7 @@ export class Fingers {
   }
 }
 
-/** Looks closer, or less close, by keys. */
+/** Zooms the timeline in and out with the keyboard. */
 export function useZoomKeys(zoomBy: (by: number, at: number) => void, at: number): void {
   const latest = useRef({ zoomBy, at });
   latest.current = { zoomBy, at };
@@ -46,11 +46,11 @@ export function useZoomKeys(zoomBy: (by: number, at: number) => void, at: number
   }, []);
 }
 
-/** The part of a run that the line shows: all of it, until somebody looks closer. */
+/** The part of a run that the timeline shows: all of it, until the user zooms in. */
 export interface View {
   readonly from: number;
   readonly to: number;
-  /** Looks closer, or less close, at a part of the line from 0 to 1. */
+  /** Zooms by a factor, around the point `at` of the timeline, from 0 to 1. */
   readonly zoomBy: (by: number, at: number) => void;
 }
 

@@ -6,9 +6,9 @@ import type { Player } from "../player.js";
 import { type Colours, drawTimeline, lanesOf, Track } from "./timeline-drawing.js";
 import { Fingers, useView, useZoomKeys, ZOOM_STEP } from "./timeline-view.js";
 
-/** The least time that the line shows of a run, in ms. */
+/** The shortest span of a run that the timeline shows, in ms. */
 const MIN_SPAN = 10_000;
-/** Ms between two looks at what is new. */
+/** The interval at which the timeline fetches new data, in ms. */
 const REFRESH = 250;
 
 function coloursOf(element: Element): Colours {
@@ -55,7 +55,7 @@ interface Props {
   readonly player: Player;
   readonly branch: number;
   readonly scene: Scene;
-  /** The tick at which the branch beside parts from this one. */
+  /** The tick at which the branch shown for comparison diverges from this one. */
   readonly divergence: number | undefined;
 }
 

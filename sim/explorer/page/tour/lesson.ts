@@ -3,7 +3,7 @@
 import type { Preset } from "../../scenario/preset.js";
 import type { NodeView, Scene } from "../../scene/scene.js";
 
-/** Something to do, and how the page sees that it is done. */
+/** A task of a lesson, and the check that it is done. */
 export interface Task {
   readonly say: string;
   /** @param start the scene when the task began */
@@ -14,13 +14,13 @@ export interface Task {
 
 export interface Lesson {
   readonly title: string;
-  /** Its introduction, in paragraphs. */
+  /** The lesson's introduction, in paragraphs. */
   readonly text: readonly string[];
   readonly tasks: readonly Task[];
-  /** Its conclusion. */
+  /** The lesson's conclusion. */
   readonly end: string;
   readonly preset: Preset;
-  /** It begins once somebody leads. */
+  /** Whether the lesson begins only once a node leads. */
   readonly isLed: boolean;
   readonly speed: number;
 }

@@ -6,7 +6,7 @@ import { isCutOff, type Lesson, leaderIn, members, type Task } from "./lesson.js
 const isDown = (scene: Scene) => members(scene).some((node) => !node.up);
 const allHold = (scene: Scene, index: number) => members(scene).every((node) => !node.up || node.commit >= index);
 
-/** A write that is asked for now, and committed. */
+/** The task of writing something and seeing it committed. */
 const WRITE: Task = {
   say: "Write something.",
   isDone: (scene, start) => scene.committed > start.committed,
