@@ -18,7 +18,7 @@ export type Ending = "complete" | "violation" | "memory" | "time";
 
 /** The result of a search. */
 export interface CheckResult {
-  /** The bounds. */
+  /** The number of nodes. This and the next fields repeat the bounds of the search. */
   readonly nodes: number;
   readonly maxTerm: number;
   readonly campaigns: readonly number[] | null;
@@ -38,7 +38,7 @@ export interface CheckResult {
   readonly reductions: boolean;
   readonly selfCheck: boolean;
   readonly jobs: number;
-  /** Distinct worlds, up to renaming of nodes, that no other world covers. */
+  /** The distinct cluster states (worlds), up to renaming of nodes, that no other one covers. */
   readonly states: number;
   /** All worlds found, including those that others turned out to cover. */
   readonly found: number;
@@ -63,7 +63,7 @@ export interface CheckResult {
   readonly nodeStates: number;
   readonly messages: number;
   readonly messageSets: number;
-  /** Worlds are compared word by word and not by fingerprints, so 0. */
+  /** Always 0, because cluster states are compared word by word, and not by fingerprints. */
   readonly fingerprintCollisionProbability: number;
   /** Digest of the core. */
   readonly sha256: string;

@@ -20,11 +20,11 @@ interface View {
   /** The log in the arena, and the one on the disk. */
   readonly tip: number;
   readonly diskTip: number;
-  /** The log up to where the node holds it as committed. */
+  /** The prefix of the log that the node considers committed. */
   readonly committed: number;
-  /** The term in which it leads; 0 if it does not. */
+  /** The term in which the node leads; 0 if it does not. */
   readonly leads: number;
-  /** The terms it has led, as bits. */
+  /** The terms that the node has led, as bits. */
   readonly led: number;
 }
 

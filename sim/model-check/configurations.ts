@@ -7,7 +7,7 @@ import { Configuration, ConfigurationFlag, Member, MemberRole } from "../../host
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { type CheckOptions, MAX_NODES } from "./options.js";
 
-/** VOTER, OUTGOING and LEARNER; a search has no witnesses. */
+/** The bits per node in a configuration: VOTER, OUTGOING and LEARNER. A search has no witnesses. */
 const ROLE_BITS = 3;
 const ROLE_MASK = (1 << ROLE_BITS) - 1;
 /** Letters of the three roles. */
@@ -40,7 +40,7 @@ export function initialRoles({ nodes, voters }: CheckOptions): number {
   return roles;
 }
 
-/** In wire form; a joint one is left by itself. */
+/** Encodes a configuration in wire form. A joint one is marked to be left automatically. */
 export function encodeRoles(roles: number, nodes: number): Uint8Array {
   const ids = Array.from({ length: nodes }, (_, i) => i + 1).filter((id) => rolesOf(roles, id) !== 0);
   const flags = isJoint(roles) ? ConfigurationFlag.JOINT | ConfigurationFlag.AUTO_LEAVE : 0;
@@ -50,7 +50,7 @@ export function encodeRoles(roles: number, nodes: number): Uint8Array {
   );
 }
 
-/** The same configuration under other names. */
+/** A configuration with its nodes' ids renamed. */
 export function renameRoles(roles: number, renaming: Int32Array): number {
   let renamed = 0;
   for (let id = 1; id < renaming.length; id++) renamed = withRole(renamed, renaming[id] as number, rolesOf(roles, id));
@@ -68,7 +68,7 @@ export function renameMembers(words: Int32Array, at: number, renaming: Int32Arra
   for (const [i, row] of rows.entries()) words.set(row, first + i * width);
 }
 
-/** "1v 2vo 3l" for people. */
+/** Formats a configuration for people: "1v 2vo 3l". */
 export function describeRoles(roles: number): string {
   const members: string[] = [];
   for (let id = 1; rolesOf(roles, id) !== 0 || roles >> (ROLE_BITS * id) !== 0; id++) {

@@ -40,7 +40,7 @@ export class Explorer {
   readonly paths: Paths;
   readonly sets: MessageSets;
   readonly width: number;
-  /** Moves looked at so far. */
+  /** The number of transitions examined so far. */
   transitions = 0;
 
   readonly #nodes: number;
@@ -175,7 +175,7 @@ export class Explorer {
     return null;
   }
 
-  /** A world's progress, which is its priority in the search. */
+  /** The progress of a cluster state, which is its priority in the search. */
   progress(world: Int32Array): number {
     let sum = 0;
     for (let position = 0; position < this.#nodes; position++) {
@@ -194,7 +194,7 @@ export class Explorer {
     return progress;
   }
 
-  /** The tests that have to wait for the end of a search, or one worker's part of them. */
+  /** Runs the self-checks that have to wait for the end of a search, or one worker's part of them. */
   audit(worker: number): void {
     this.#steps.audit(worker, this.options.jobs);
   }
@@ -270,7 +270,7 @@ export class Explorer {
     return null;
   }
 
-  /** An acknowledgement to a leader must match the leader's own log. */
+  /** Checks that each acknowledgement to a leader matches the leader's own log. */
   #acknowledge(next: Int32Array, position: number, sends: Int32Array): RuleBroken | null {
     const { format } = this.#model;
     const { words } = this.#locals;

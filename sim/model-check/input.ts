@@ -6,7 +6,7 @@ import type { Messages } from "./messages.js";
 export const InputKind = {
   /** A message arrives, less than an election timeout after a leader was heard; the argument is its number. */
   DELIVER: 0,
-  /** The same, a full election timeout after a leader was heard. */
+  /** A message arrives, a full election timeout after a leader was heard; the argument is its number. */
   DELIVER_LATE: 1,
   /** The election timer fires, a full timeout after it was set. */
   ELECTION: 2,
@@ -31,7 +31,7 @@ export const InputKind = {
 export type InputKind = (typeof InputKind)[keyof typeof InputKind];
 
 const KINDS = 16;
-/** Above the most writes of one flush: a hard state, a truncation and an entry each up to the bound on logs. */
+/** The exclusive bound on the writes of one flush: a hard state, a truncation, and one for each entry. */
 const MAX_WRITES = 16;
 
 export function makeInput(kind: InputKind, argument = 0): number {
@@ -91,7 +91,7 @@ const WORDS: Readonly<Record<InputKind, (node: number, argument: number, message
   },
 };
 
-/** An input for people. */
+/** Formats an input for people. */
 export function describeInput(node: number, input: number, messages: Messages): string {
   return WORDS[kindOf(input)](node, argumentOf(input), messages);
 }

@@ -45,7 +45,7 @@ export class Messages {
   get words(): Int32Array {
     return this.#table.words;
   }
-  /** Messages there are; they are numbered from 1 on. */
+  /** The number of distinct messages. They are numbered from 1 on. */
   get count(): number {
     return this.#table.count;
   }
@@ -75,7 +75,7 @@ export class Messages {
     return this.#word(id, Header.size + AppendReply.match);
   }
 
-  /** The same message, to another node. */
+  /** A copy of a message with another receiver. */
   redirect(id: number, to: number): number {
     const length = this.length(id);
     const start = this.start(id);
@@ -84,7 +84,7 @@ export class Messages {
     return this.#table.intern(this.#scratch, length);
   }
 
-  /** The message under other names. */
+  /** A message with its node ids renamed. */
   rename(id: number, renaming: Renaming, which: number): number {
     const known = this.#renamed.get(id, which);
     if (known >= 0) return known;
@@ -99,7 +99,7 @@ export class Messages {
     return renamed;
   }
 
-  /** Configurations among the entries of the Append in the scratch name members. */
+  /** Renames the members in the configuration entries of the Append in the scratch buffer. */
   #renameEntries(length: number, renaming: Renaming): void {
     const words = this.#scratch;
     for (let at = MessageFormat.APPEND >> 2; at < length; ) {
@@ -109,7 +109,7 @@ export class Messages {
     }
   }
 
-  /** One line for people. */
+  /** Formats a message as one line for people. */
   describe(id: number): string {
     const words = this.#table.words.slice(this.start(id), this.start(id) + this.length(id));
     return describeMessage(new Uint8Array(words.buffer));
@@ -196,7 +196,7 @@ export class MessageSets {
     return result;
   }
 
-  /** The set under other names. */
+  /** A set of messages with its node ids renamed. */
   rename(set: number, renaming: Renaming, which: number): number {
     const known = this.#renamed.get(set, which);
     if (known >= 0) return known;

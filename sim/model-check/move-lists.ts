@@ -6,7 +6,7 @@ import type { Outcome } from "./outcome.js";
 import type { Move, Steps } from "./steps.js";
 import { PairMap } from "./tables/pair-map.js";
 
-/** Most lists of moves that a worker remembers. */
+/** The maximum number of lists of moves that a worker caches. */
 const MAX_LISTS = 1 << 20;
 
 /** One change of a world. */
@@ -15,9 +15,9 @@ export interface Change {
   readonly position: number;
   readonly input: number;
   readonly outcome: Outcome;
-  /** The message that is no longer in flight then; 0 if all still are. */
+  /** The message that the change takes out of flight; 0 if all stay in flight. */
   readonly taken: number;
-  /** Whether a message arrives and is still in flight, of which the run has a budget. */
+  /** Whether a message arrives and also stays in flight, which uses up the run's budget for duplicates. */
   readonly isDuplicate: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface MoveList {
   readonly changes: readonly Change[];
   /** The messages of moves that leave the node unchanged: one set for each receiver's position. */
   readonly told: Int32Array;
-  /** The acknowledgements among them. */
+  /** The acknowledgements among the messages in `told`. */
   readonly acknowledgements: Int32Array;
   /** The number of all moves, including those that change nothing. */
   readonly all: number;
@@ -45,7 +45,7 @@ export class MoveLists {
     readonly keepsMessages: boolean,
   ) {}
 
-  /** The list of a node, by the numbers of its state and of the set. */
+  /** The moves of a node, by the numbers of its state and of the set of messages in flight to it. */
   of(position: number, local: number, set: number): MoveList {
     const known = this.#numbers.get(local, set);
     if (known >= 0) return this.#lists[known] as MoveList;

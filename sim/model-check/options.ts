@@ -1,39 +1,37 @@
 /** The options of a search: the size of the cluster, the possible events, and the limits on time and memory. */
 
-/** Most nodes of a world: there are nodes! ways to name them. */
+/** The maximum number of nodes in a search. Symmetry reduction tries every permutation of their ids. */
 export const MAX_NODES = 5;
 /** Highest bound on terms and on the log: far beyond what can be searched. */
 export const MAX_TERM = 15;
 export const MAX_LOG = 12;
-/** Most crashes of a node, and most duplicates: each has a field of a few bits in a world. */
+/** The maximum number of crashes per node, and of duplicates. Each budget is a field of a few bits. */
 export const MAX_FAULTS = 15;
 /** Highest bound on flushes in flight: with more, no search comes to an end. */
 export const MAX_IN_FLIGHT = 15;
 /** Longest command, in bytes: an entry of it, with its header of 16, is all that fits into a message. */
 export const MAX_COMMAND = 152;
-/** Most workers. */
+/** The maximum number of worker threads. */
 export const MAX_JOBS = 64;
 
 /** How writes become durable. */
 export type StorageMode =
-  /**
-   * Each flush's writes at a moment of their own, told to the core then; a crash keeps any prefix of those in flight.
-   */
+  /** Each flush's writes become durable in a step of their own. A crash keeps any prefix of those in flight. */
   | "async"
-  /** Each write before it returns; a crash may come between two. */
+  /** Each write is durable before it returns. A crash may come between two writes. */
   | "sync";
 
 /** Which changes of membership leaders are asked for. */
 export type MembershipMode =
   | "none"
-  /** A node becomes a voter, a learner or no member. */
+  /** Leaders are asked to change one node at a time: to a voter, a learner or no member. */
   | "single"
-  /** Another set of voters, by way of a joint configuration that is left by itself. */
+  /** Leaders are asked for any other set of voters, through a joint configuration that is left automatically. */
   | "joint";
 
 export interface CheckOptions {
   readonly nodes: number;
-  /** Nobody campaigns for a term above this one. */
+  /** The highest term for which a node may campaign. */
   readonly maxTerm: number;
   /** The one node that campaigns for each term, from term 1 on; null: any node for any term. */
   readonly campaigns: readonly number[] | null;
@@ -46,23 +44,23 @@ export interface CheckOptions {
   /** Times that a message is delivered and stays in flight, in a whole run; "any": each message any number of times. */
   readonly duplicates: number | "any";
   readonly storage: StorageMode;
-  /** Most flushes of a node whose writes are in flight, in "async". */
+  /** The maximum number of a node's flushes whose writes are in flight, with "async" storage. */
   readonly underWay: number | "any";
   readonly membership: MembershipMode;
-  /** Most changes of membership in a log. */
+  /** The maximum number of membership changes in a log. */
   readonly changes: number;
-  /** How many of the nodes vote at the start, the others learn; all of them if that is null. */
+  /** How many nodes are voters at the start; null for all. The others are learners. */
   readonly voters: number | null;
-  /** Hosts report a member as unreachable. */
+  /** Whether hosts may report a member as unreachable. */
   readonly unreachable: boolean;
-  /** States that differ only in the names of the nodes count as one. */
+  /** Whether states that differ only in the ids of the nodes count as one. */
   readonly symmetry: boolean;
-  /** Nodes ask for pre-votes as soon as they may, denials are forgotten, and spent messages are dropped. */
+  /** Whether to shrink the search: nodes ask for pre-votes early, and denials and spent messages are dropped. */
   readonly reductions: boolean;
-  /** Every step of a node is taken again with its dead bytes filled with junk and under other names, and compared. */
+  /** Whether each step is repeated with junk in its dead bytes, and with renamed nodes, and the results compared. */
   readonly selfCheck: boolean;
   readonly jobs: number;
-  /** MiB for the states and all that they consist of. */
+  /** The memory limit for the states and all their parts, in MiB. */
   readonly memory: number;
   readonly minutes: number;
 }

@@ -9,13 +9,13 @@ export interface Outcome {
   readonly next: number;
   /** The state before the election timer fired at once; 0 if it did not. */
   readonly before: number;
-  /** Writes that were durable at once. */
+  /** The number of writes that were durable at once. */
   readonly writes: number;
   /** Messages that leave, each once, in ascending order. */
   readonly sends: Int32Array;
   /** The log up to where this node, as leader, has committed it in this step; EMPTY if it has not. */
   readonly committed: number;
-  /** The term in which it has. */
+  /** The term in which this node, as leader, has committed `committed`. */
   readonly committedTerm: number;
   readonly broken: RuleBroken | null;
 }
@@ -28,7 +28,7 @@ export function brokenOutcome(broken: RuleBroken): Outcome {
   return { next: 0, before: 0, sends: NOTHING, committed: EMPTY, committedTerm: 0, writes: 0, broken };
 }
 
-/** Each number once, in ascending order. */
+/** The distinct numbers of a list, in ascending order. */
 export function distinct(ids: readonly number[]): number[] {
   return [...new Set(ids)].sort((a, b) => a - b);
 }

@@ -28,7 +28,7 @@ export class Paths {
     this.#table = table;
   }
 
-  /** The log `parent` and after it the entry that lies in wire form at word `at` of `words`. */
+  /** The log that consists of `parent`, followed by the entry in wire form at word `at` of `words`. */
   add(parent: number, words: Int32Array, at: number): number {
     const length = entrySizeOf(words[at + (Entry.length >> 2)] as number) >> 2;
     if (WIRE + length > this.#scratch.length) this.#scratch = new Int32Array(2 * (WIRE + length));
@@ -91,7 +91,7 @@ export class Paths {
     }
     return true;
   }
-  /** The log under other names: configurations name members. */
+  /** A log with the node ids in its configurations renamed. */
   rename(tip: number, renaming: Renaming, which: number): number {
     if (tip === EMPTY) return EMPTY;
     const known = this.#renamed.get(tip, which);

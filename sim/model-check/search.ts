@@ -23,7 +23,7 @@ export const Control = { STOP: 0, DEPTH: 1 } as const;
 export const Stop = { NONE: 0, VIOLATION: 1, MEMORY: 2, TIME: 3, ERROR: 4 } as const;
 export type Stop = (typeof Stop)[keyof typeof Stop];
 
-/** Worlds between two reads of the clock, and between two reports of progress. */
+/** The number of cluster states expanded between two reads of the clock, and between two reports of progress. */
 const PORTION = 64;
 const REPORT = 16_384;
 /** How long a worker waits for others to find something, in ms. */

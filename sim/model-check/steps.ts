@@ -10,7 +10,7 @@ import type { MessageSets, Messages } from "./messages.js";
 import type { Outcome } from "./outcome.js";
 import type { SharedTable } from "./tables/shared-table.js";
 
-/** Most words of a record. */
+/** The maximum length of a node's record, in words. */
 const RECORD_WORDS = 4096;
 
 /** A delivery or another input: its outcome, and the message that it takes from the network. */
@@ -81,12 +81,12 @@ export class Steps {
     return [...(this.#outcomes.get(local) ?? [])];
   }
 
-  /** The tests that have to wait for the end of a search; see SelfCheck. */
+  /** Runs the self-checks that have to wait for the end of a search; see SelfCheck. */
   audit(worker: number, workers: number): void {
     this.#selfCheck?.audit(worker, workers);
   }
 
-  /** A node's state under other names. */
+  /** A node's state with its node ids renamed. */
   rename(local: number, which: number): number {
     const at = local * this.renamings.length + which;
     const known = this.#renamed[at] as number;
@@ -101,12 +101,12 @@ export class Steps {
     return renamed;
   }
 
-  /** A log under other names. */
+  /** A log with its node ids renamed. */
   renameLog(tip: number, which: number): number {
     return which === 0 ? tip : this.model.paths.rename(tip, this.renamings[which] as Renaming, which);
   }
 
-  /** The standing of a state (standing.ts). */
+  /** A node state's durable term, and the term in which it campaigns or leads, as one number (standing.ts). */
   standing(local: number): number {
     if (!this.model.options.reductions) return UNKNOWN;
     let standing = this.#standings[local];

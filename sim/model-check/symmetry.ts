@@ -20,7 +20,7 @@ export function renamings(nodes: number): Renaming[] {
 }
 
 export class Symmetry {
-  /** The worlds found by `choose`, as many as it answers. */
+  /** The renamed cluster states that `choose` has found. Its result says how many are valid. */
   readonly variants: readonly Int32Array[];
   readonly #nodes: number;
   readonly #width: number;

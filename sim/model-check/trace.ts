@@ -18,14 +18,14 @@ export interface Trace {
   readonly steps: readonly string[];
 }
 
-/** One thing that happens. */
+/** One event of a counterexample: an input of a node. */
 interface Event {
   readonly line: string;
   /** The message that arrives; 0 if none does. */
   readonly takes: number;
   /** The messages that leave. */
   readonly sends: Int32Array;
-  /** Whether the node stays as it was. */
+  /** Whether the event only sends messages, and leaves the node's state as it was. */
   readonly onlyTells: boolean;
 }
 

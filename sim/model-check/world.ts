@@ -3,13 +3,13 @@
  * messages in flight, and the remaining budgets.
  */
 
-/** The committed log: the log's number and, in the low bits, the term of the leader that committed it. */
+/** The low bits of the committed log's word, which hold the term of the leader that committed it. */
 const TERM_BITS = 4;
 
 /** Budgets have four bits each: duplicates first, then the crashes of each node. */
 const BUDGET_BITS = 4;
 const BUDGET_MASK = (1 << BUDGET_BITS) - 1;
-/** One of duplicates and one for each of five nodes. */
+/** The number of budgets: one for duplicates, and one for the crashes of each of five nodes. */
 const ALL_BUDGETS = 6;
 
 /** Words of a world. */

@@ -13,10 +13,10 @@ import { AssumptionBroken } from "../violation.js";
 import { NODE_WORDS, PEER_STRIDE, PEER_WORDS, type WordClasses } from "./layout.js";
 import { Local, type LocalFormat } from "./local-state.js";
 
-/** The filling of dead words. As a vote it means "granted", which would do the most harm. */
+/** The value that dead words are filled with. As a vote it means "granted", which would do the most harm. */
 const JUNK = 1;
 const MAX_ENTRIES = 32;
-/** A denied vote counts as open: a candidate that misses the denial can do just as much. */
+/** The position of a peer's vote. A denied vote is stored as open: a candidate that misses it can do as much. */
 const VOTE = PEER_WORDS.position("vote");
 const DENIED = 2;
 const ROUND_LAST = NODE_WORDS.position("roundLast");
@@ -36,7 +36,7 @@ export interface Beginnings {
 export class ArenaImage {
   readonly paths: Paths;
   readonly node: CoreNode;
-  /** Word at which the arena begins. */
+  /** The word of the instance's memory at which the arena begins. */
   readonly base: number;
   readonly #peers: number;
   readonly #slots: number;

@@ -22,13 +22,13 @@ export class LocalEffects implements Effects {
   diskVote = 0;
   /** The log as it would be found after a crash. */
   diskTip = EMPTY;
-  /** The log as handed over. */
+  /** The log with all writes, durable or not. */
   written = EMPTY;
   /** Writes in flight, oldest first. */
   writes: Write[] = [];
   /** The disk's contents after each write of this step that was durable at once. */
   stepWrites: Write[] = [];
-  /** Messages that have left. */
+  /** The messages that the node has sent in this step. */
   readonly sends: number[] = [];
   /** Index of the last command that the state machine was given. */
   applied = 0;
@@ -48,7 +48,7 @@ export class LocalEffects implements Effects {
     readonly nodes: number,
   ) {}
 
-  /** A node with an empty disk. */
+  /** Resets the effects to those of a node with an empty disk. */
   reset(self: number): void {
     this.self = self;
     this.diskTerm = 0;
@@ -62,7 +62,7 @@ export class LocalEffects implements Effects {
     this.leads = 0;
   }
 
-  /** The node of the record at `start`. */
+  /** Loads the disk and the pending writes of the node whose record is at `start`. */
   load(words: Int32Array, start: number, format: LocalFormat): void {
     this.reset(words[start + Local.SELF] as number);
     this.diskTerm = words[start + Local.DISK_TERM] as number;
@@ -77,7 +77,7 @@ export class LocalEffects implements Effects {
     this.#order.begins();
   }
 
-  /** The writes of a flush become durable together. */
+  /** Marks the end of a flush, whose writes become durable together. */
   endFlush(): void {
     const last = this.writes.at(-1);
     if (last !== undefined) last.ends = true;
@@ -163,7 +163,7 @@ export class LocalEffects implements Effects {
     return reportBroken("read-back", `node ${this.self} reads back entry ${index}, which is in its window`);
   }
 
-  /** Nothing is compacted, no snapshot is sent and nobody reads within a search. */
+  /** Reports a broken rule, because a search never asks for a compaction, a snapshot or a read. */
   compact(index: number): number {
     return reportBroken("nothing unasked", `node ${this.self} compacts its log up to ${index}`);
   }
@@ -219,9 +219,7 @@ export class LocalEffects implements Effects {
 
   // Helpers of the effects.
 
-  /**
-   * A leader that steps down picks one of several equally fit successors by id. Here it asks all of them to campaign.
-   */
+  /** The messages to send for one. A leader picks its successor by id, so for symmetry all candidates are asked. */
   #alike(id: number): number[] {
     if (this.messages.kind(id) !== MessageKind.TIMEOUT_NOW) return [id];
     const others = Array.from({ length: this.nodes }, (_, i) => i + 1).filter((node) => node !== this.self);

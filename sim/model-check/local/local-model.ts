@@ -22,14 +22,14 @@ import { ArenaImage } from "./arena-image.js";
 import { LocalEffects } from "./local-effects.js";
 import { Local, LocalFormat } from "./local-state.js";
 
-/** Every node's clock, in ms, all the time: how much time passes between inputs is part of the inputs. */
+/** The constant time on every node's clock, in ms. How much time passes between inputs is part of the inputs. */
 const NOW = 1 << 20;
 const ELECTION_TIMEOUT = 1000;
 /** A time that is an election timeout in the past. */
 const LONG_AGO = NOW - ELECTION_TIMEOUT - 1;
-/** Most words of a record. */
+/** The maximum length of a node's record, in words. */
 const RECORD_WORDS = 4096;
-/** Flushes after one input: a bound on hanging. */
+/** The maximum number of flushes after one input, so that a step cannot hang. */
 const FLUSHES = 16;
 
 /** The capacity of the nodes: enough for the bounds, so that neither window is ever full. */
@@ -137,7 +137,7 @@ export class LocalModel {
     return this.#outcome(image, led, Math.max(committed, committedInFlush));
   }
 
-  /** A crash in the middle of the writes of the flush just taken: nothing else of it has happened. */
+  /** Crashes a node in the middle of the last flush's writes. Nothing else of that flush has happened. */
   #interrupt(image: ArenaImage, kept: number): void {
     this.#effects.interrupt(kept);
     this.#restart(image);
@@ -236,7 +236,7 @@ export class LocalModel {
     reportBroken("messages are taken", `node ${node.plan.id} refuses ${what}: ${statusName(status)}`);
   }
 
-  /** No change of members before the leader has committed an entry of its own term (the bug of 2015). */
+  /** Asks for a configuration, and checks that a leader first commits an entry of its term (the bug of 2015). */
   #reconfigure(image: ArenaImage, roles: number): void {
     const { node } = image;
     const { commit, term } = node;

@@ -19,13 +19,13 @@ export const Local = {
   TIP: 5,
   /** Writes in flight. */
   WRITES: 6,
-  /** Here the live words of the Node begin, and after them those of the Peers; then the writes in flight. */
+  /** The start of the Node's live words, which the Peers' live words and the writes in flight follow. */
   CORE: 7,
 } as const;
 
 /** Words of a write in flight before the messages that wait for it: term, vote and log as they will be, and a count. */
 const WRITE_WORDS = 4;
-/** In place of the count: this write and the next are of one flush. */
+/** Stands in for a write's message count, and says that the next write belongs to the same flush. */
 const UNFINISHED = -1;
 
 /** A pending write, as the disk's contents after it. */
@@ -33,13 +33,13 @@ export interface Write {
   term: number;
   vote: number;
   tip: number;
-  /** Whether it is the last one of its flush. */
+  /** Whether the write is the last one of its flush. */
   ends: boolean;
-  /** Messages that leave when it is done. */
+  /** The messages that are sent when the write is durable. */
   held: number[];
 }
 
-/** Names for the nodes: the node `id` becomes `names[id]`; 0 stays 0. */
+/** A permutation of the node ids: the node `id` becomes `names[id]`, and 0 stays 0. */
 export type Renaming = Int32Array;
 
 /** The layout of records, for a given number of peers in an arena. */
@@ -130,11 +130,11 @@ export class LocalFormat {
   }
 
   /**
-   * The record at `start` under other names.
-   * @param into where it goes, from word 0 on
+   * Renames the node ids in the record at `start`.
+   * @param into receives the renamed record, from word 0 on
    * @param message the number of a message under these names
    * @param log the number of a log under these names
-   * @returns its length
+   * @returns the length of the renamed record
    */
   rename(
     words: Int32Array,
@@ -163,7 +163,7 @@ export class LocalFormat {
     return this.putWrites(into, writes);
   }
 
-  /** Members are sorted by id. Unused records and the non-member's keep their positions. */
+  /** Renames the Peer records, and sorts the members by id. Unused records and the non-member's stay in place. */
   #renamePeers(words: Int32Array, start: number, named: (id: number) => number, into: Int32Array): void {
     const width = PEER_WORDS.live.length;
     const idOf = (record: number) => named(words[start + this.peers + record * width + this.#peerId] as number);

@@ -8,11 +8,11 @@ import type { Paths } from "../paths.js";
 import { NODE_WORDS, PEER_WORDS } from "./layout.js";
 import { Local, type LocalFormat } from "./local-state.js";
 
-/** Usually more than all other progress within a term. */
+/** The weight of a term in a node's progress: usually more than all other progress within a term. */
 const TERM_WEIGHT = 20;
-/** A crash discards what is not durable, so it comes after everything that is possible without one. */
+/** The weight of a crash, which ranks after everything that is possible without one. */
 export const CRASH_WEIGHT = 64;
-/** A former leader ranks above a leader. */
+/** The weight of having led, so that a former leader ranks above a leader. */
 const LED_WEIGHT = 8;
 const FOLLOWS_WEIGHT = 3;
 

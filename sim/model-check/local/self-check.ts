@@ -116,7 +116,7 @@ export class SelfCheck {
     for (const [input, outcome] of this.steps.known(asking)) this.#compareBefore(before, asking, input, outcome);
   }
 
-  /** The earlier state must do the same as the pre-candidate, or become it, and must send no other messages. */
+  /** Checks that a node's earlier state does the same as the pre-candidate, or becomes it, with no other messages. */
   #compareBefore(before: number, asking: number, input: number, outcome: Outcome): void {
     const earlier = this.model.step(before, input);
     const requests = this.steps.outcome(asking, makeInput(InputKind.ELECTION)).sends;

@@ -6,7 +6,7 @@
 import { MessageFlag, MessageKind, Role } from "../../../host/core/abi.js";
 import { Local, type LocalFormat } from "./local-state.js";
 
-/** Bits of a term; MAX_TERM fits. */
+/** The bits of a term in a standing, enough for MAX_TERM. */
 const BITS = 4;
 const MASK = (1 << BITS) - 1;
 const GRANTED_PRE_VOTE = MessageFlag.PRE_VOTE | MessageFlag.GRANTED;

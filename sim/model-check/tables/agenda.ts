@@ -11,9 +11,9 @@ export interface AgendaBuffers {
   readonly below: SharedArrayBuffer;
 }
 
-/** Worlds on the agenda that are not done, including those that a worker is expanding. */
+/** The index of the counter of queued states that are not done, including those being expanded. */
 const OPEN = 0;
-/** Worlds whose number is not below this share the last stack. */
+/** The number of stacks, one per priority. All higher priorities share the last one. */
 const STACKS = 4096;
 
 /** Bytes that the agenda takes for each world. */

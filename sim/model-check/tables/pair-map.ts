@@ -3,7 +3,7 @@
 import { mix } from "./shared-table.js";
 
 const FIRST_CAPACITY = 1 << 12;
-/** Filled slots in a hundred at which the map grows. */
+/** The load factor at which the map grows, in percent. */
 const MAX_FILLED = 60;
 
 export class PairMap {

@@ -77,11 +77,11 @@ export class SharedTable {
     this.#mask = this.#slots.length - 1;
   }
 
-  /** Records there are; the newest one has this number. */
+  /** The number of records, which is also the number of the newest one. */
   get count(): number {
     return Atomics.load(this.#control, COUNT);
   }
-  /** Most records there can be. */
+  /** The maximum number of records. */
   get capacity(): number {
     return this.#starts.length - 2;
   }

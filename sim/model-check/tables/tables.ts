@@ -20,7 +20,7 @@ export interface SharedTables {
 }
 
 const MIB = 2 ** 20;
-/** Of the memory, the share of the nodes' states, and that of the sets of messages. Worlds get the rest. */
+/** The shares of the memory for the nodes' states, and for the sets of messages. Cluster states get the rest. */
 const LOCALS_SHARE = 0.15;
 const SETS_SHARE = 0.15;
 /** Typical sizes, in words: they divide the memory, and exceeding them only ends a search early. */

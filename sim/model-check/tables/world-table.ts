@@ -28,13 +28,13 @@ export interface WorldBuffers {
 export const NO_PARENT = -1;
 
 const COUNT = 0;
-/** Another world that is reached in as few steps covers this one. */
+/** Marks a state that another one covers, which is reached in as few steps. */
 const COVERED = 1;
-/** Another world covers this one, but is reached in more steps. */
+/** Marks a state that another one covers, which is reached in more steps. */
 const OVERTAKEN = 2;
 /** The highest depth that is recorded. */
 const MAX_DEPTH = 0xffff;
-/** A power of two. */
+/** The number of locks, which must be a power of two. */
 const LOCKS = 1024;
 /** How long to sleep for a lock before looking again, in ms. */
 const LOCK_WAIT = 1;
@@ -91,7 +91,7 @@ export class WorldTable {
     this.#mask = this.#slots.length - 1;
   }
 
-  /** Worlds there are, those among them that others cover included. */
+  /** The number of stored cluster states, including those that others cover. */
   get count(): number {
     return Atomics.load(this.#control, COUNT);
   }
@@ -138,7 +138,7 @@ export class WorldTable {
     }
   }
 
-  /** Only worlds with this key can come in between, and the lock keeps them out; but others may take free slots. */
+  /** Adds a state under its key's lock. Workers with other keys may still take free slots meanwhile. */
   #addLocked(variants: readonly Int32Array[], count: number, parent: number, home: number): number {
     const world = variants[0] as Int32Array;
     let slot = home;
