@@ -25,7 +25,7 @@ interface Seen {
   result?: string;
 }
 
-/** Equal data gives equal text. */
+/** The format for comparing results as text, in which equal data gives equal text. */
 const RESULT_FORMAT = {
   depth: 8,
   sorted: true,
@@ -75,7 +75,7 @@ export class RealTimeChecker {
   readonly #leaders = new Map<number, NodeId>();
   readonly #seen = new Map<number, Seen>();
   readonly #comparesSnapshots: boolean;
-  /** The first snapshot after each command, by the index of that. */
+  /** The first snapshot that was seen after each command, by the command's index. */
   readonly #snapshots = new Map<number, Source & { readonly checksum: number }>();
 
   constructor({ comparesSnapshots = false }: CheckerOptions = {}) {
@@ -98,7 +98,7 @@ export class RealTimeChecker {
     };
   }
 
-  /** A state machine that is watched. */
+  /** Wraps a state machine, so that its commands, results and snapshots are checked. */
   machine<Result>(id: NodeId, inner: Watchable<Result>): StateMachine<Result> {
     const { restore, restoring, snapshot } = inner;
     /** The last command in the state; undefined if it came with a snapshot. */
@@ -145,7 +145,7 @@ export class RealTimeChecker {
     });
   }
 
-  /** A node answers a read that was requested when `before` had been applied somewhere. */
+  /** Checks a node that answers a read which was requested when `before` had been applied somewhere. */
   answers({ applied, id, role, term }: NodeStatus, kind: string, before: number): void {
     if (applied >= before) return;
     const who = `node ${id}, ${role} of term ${term}`;
@@ -154,7 +154,7 @@ export class RealTimeChecker {
 
   /**
    * Takes snapshots only to compare them: a short test may see no others.
-   * @returns reads one of them; when the next command has been applied, it must still show the state as it is now
+   * @returns a function that reads one of them after the next command, when it must still show the present state
    */
   #look(id: NodeId, index: number, machine: Watchable<unknown>): (() => void) | undefined {
     const take = () => {
@@ -179,7 +179,7 @@ export class RealTimeChecker {
     return () => reported(() => read(late));
   }
 
-  /** The same snapshot. Once it has been read to its end, it is compared with those of other nodes. */
+  /** Passes a snapshot through, and compares it with those of other nodes once it has been read to its end. */
   #compared(
     source: Source,
     index: number,
@@ -247,7 +247,7 @@ export class RealTimeChecker {
   }
 }
 
-/** Every index up to 16, then 8 evenly spread ones until it has doubled: the same on all nodes, and few in a long run. */
+/** Whether to compare snapshots at an index: each one up to 16, and then 8 evenly spread ones per doubling. */
 function isMilestone(index: number): boolean {
   return index % 2 ** Math.max(0, Math.floor(Math.log2(index)) - 3) === 0;
 }
@@ -265,7 +265,7 @@ function lend<Result>(command: Uint8Array, id: NodeId, use: (bytes: Uint8Array) 
   }
 }
 
-/** The same pieces; at their end, the checksum of all. */
+/** Passes pieces through, and calls `end` with the checksum of all of them. */
 function* summed(pieces: Iterable<Uint8Array>, end: (checksum: number) => void): Generator<Uint8Array> {
   let checksum = 0;
   for (const piece of pieces) {

@@ -80,7 +80,7 @@ export class KvClient {
   }
 
   /**
-   * Reads a key by a round.
+   * Reads a key with a ReadIndex read.
    * @returns whether it was answered
    */
   async look(key: string): Promise<boolean> {
@@ -124,7 +124,7 @@ export class KvClient {
   }
 
   /**
-   * An operation in the history, from start to end.
+   * Runs an operation, and records its start and end in the history.
    * @returns whether it was answered
    */
   async #operate(call: Call, key: string, ask: () => Promise<Outcome<Result>>): Promise<boolean> {
@@ -137,8 +137,7 @@ export class KvClient {
     return outcome.kind === "ok";
   }
 
-  /** A read outside the log. Everything that was applied anywhere before the request was committed, and must be
-   * visible. */
+  /** Reads without the log, and checks that everything applied anywhere before the request is visible. */
   async #readBeside(kind: ReadConsistency, key: string, { machine, node }: KvIncarnation): Promise<Outcome<Value>> {
     const { checker } = this.#crowd.cluster;
     const before = checker.applied;
@@ -148,7 +147,7 @@ export class KvClient {
     return { kind: "ok", value: valueAt(machine, key) };
   }
 
-  /** A command without session or key. */
+  /** Sends a command once, without a session or an idempotency key. */
   async #once(call: Call, key: string, { node }: KvIncarnation): Promise<Outcome<Result>> {
     const command = encodeCommand(commandOf(call, key));
     const outcome = await this.#requester.once(node.propose(command));
@@ -157,7 +156,7 @@ export class KvClient {
     return value.kind === "session" ? this.#contradicted(call, value.kind) : this.#told(call, value, command);
   }
 
-  /** The response to a command must match the entry at which it claims to have been applied. */
+  /** Checks that the response to a command matches the entry at which it claims to have been applied. */
   #told(call: Call, result: KvStoreResult, command: Uint8Array): Outcome<Result> {
     const value = toldOf(call, result);
     if (value === undefined) return this.#contradicted(call, result.kind);

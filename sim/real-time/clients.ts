@@ -24,9 +24,10 @@ const LONGEST_PAUSE = 6;
 const MAX_LOOKS = 500;
 const LOOK_INTERVAL = 10;
 
-/** Sessions are so short that some end while there is no leader, and there are so few idempotency keys that old ones
- * are removed. A key must be remembered for longer than its client repeats it; otherwise the command may be applied
- * twice. */
+/**
+ * Limits with sessions so short that some end while there is no leader, and so few idempotency keys that old ones are
+ * removed. A key must be remembered for longer than its client repeats it; otherwise the command may be applied twice.
+ */
 export const REAL_TIME_SESSIONS: SessionLimits = {
   ...SESSION_LIMITS,
   sessionLifetime: 1000,
@@ -63,18 +64,18 @@ export class KvClients {
     this.#clients = Array.from({ length: options.clients }, (_, id) => new KvClient(crowd, id));
   }
 
-  /** Each client sends one request after another until `end`. */
+  /** Has each client send one request after another until `end` is called. */
   async run(): Promise<void> {
     await Promise.all(this.#clients.map((client) => this.#one(client)));
   }
 
-  /** No more requests are sent. */
+  /** Stops the clients from sending further requests. */
   end(): void {
     this.#over = true;
   }
 
   /**
-   * One client reads all keys, so that a lost acknowledged write is noticed.
+   * Has one client read all keys, so that a lost acknowledged write is noticed.
    * @throws {WaitTimeoutError} if nobody answers
    */
   async look(): Promise<void> {
@@ -99,7 +100,7 @@ export class KvClients {
     return this.#generation[this.#options.random.below(KEYS)] ?? "";
   }
 
-  /** New keys replace those in use. */
+  /** Replaces the keys in use with new ones. */
   #renew(): void {
     const { keys } = this.#options;
     const number = this.#begun / OPERATIONS_PER_GENERATION;

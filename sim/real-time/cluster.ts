@@ -24,7 +24,7 @@ import { type NodeStorage, type OpenStorage, storageOpener } from "./node-storag
 import { TRANSPORTS, type TransportName, Transports } from "./transports.js";
 import { pause } from "./waiting.js";
 
-/** Timeouts of a few round trips within one process, and messages that fit a datagram. */
+/** A capacity with timeouts of a few round trips within one process, and messages that fit a datagram. */
 export const REAL_TIME_CAPACITY: Capacity = {
   ...SERVER_CAPACITY,
   windowEntries: 4096,
@@ -55,7 +55,7 @@ export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> e
   readonly members: number | readonly MemberInfo[];
   /** Nodes that run but are not members yet. */
   readonly strangers?: readonly NodeId[];
-  /** Default: in memory. */
+  /** The transport between the nodes. Default: in memory. */
   readonly transport?: TransportName;
   /** The directory for the nodes' logs and snapshots, one subdirectory each. Default: in memory. */
   readonly directory?: string;
@@ -106,8 +106,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   /** Nodes that stopped because they could not continue. */
   readonly failures: Error[] = [];
   readonly capacity: Capacity;
-  /** Unique on this machine, because a port that a node released may be taken by another cluster before its peers
-   * know. */
+  /** A random cluster id, because a port that a node released may be taken by another cluster on this machine. */
   readonly #cluster = randomBytes(8).readBigUInt64LE();
   readonly #options: RealTimeOptions<Result, Machine>;
   readonly #members: readonly MemberInfo[];
@@ -184,7 +183,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     await started;
   }
 
-  /** One more run of a node. */
+  /** Starts another incarnation of a node. */
   async #begin(id: NodeId, stores: NodeStorage): Promise<void> {
     const { core, machine: makeMachine, node: more } = this.#options;
     const machine = makeMachine(id);

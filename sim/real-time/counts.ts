@@ -7,9 +7,9 @@ export { noSessionCounts, type SessionCounts } from "../clients/session-driver.j
 export interface ClientCounts {
   /** Operations that were answered. */
   answered: number;
-  /** Refused: nothing happened. */
+  /** Operations that were refused, and had no effect. */
   failed: number;
-  /** With an unknown outcome. */
+  /** Operations with an unknown outcome. */
   unknown: number;
 }
 

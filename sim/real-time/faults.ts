@@ -26,7 +26,7 @@ export type RealTimeFault = (typeof REAL_TIME_FAULTS)[number];
 /** Longest pause between two faults of a kind, and longest duration of one, in ms. */
 const LONGEST_QUIET = 900;
 const LONGEST_FAULT = 500;
-/** The largest share of messages that are lost. */
+/** The largest share of messages that are lost, in percent. */
 const MAX_LOST = 40;
 /** ms between two checks of a membership change, and ms that a new member may take to catch up. */
 const LOOK = 20;
@@ -83,7 +83,7 @@ export class Operator {
     }
   }
 
-  /** Returns whether it had an effect. */
+  /** Injects one fault, and returns whether it had an effect. */
   async #inject(fault: RealTimeFault): Promise<boolean> {
     const cluster = this.#cluster;
     // In a small cluster, all nodes are down for a moment.
@@ -171,7 +171,7 @@ export class Operator {
     }
   }
 
-  /** Every other time the leader, otherwise any running node. A crash ends before the next one begins. */
+  /** Draws a victim: the leader half of the time, and otherwise any running node. */
   #somebody(): NodeId {
     const up = this.#cluster.up();
     return this.#random.oneIn(2) ? this.#leader() : (up[this.#random.below(up.length)] ?? this.#leader());

@@ -159,7 +159,7 @@ export class LinkedTransport implements Transport {
     if (!this.#silent && this.#links.takes(this.#id, to)) this.#inner.send(to, bytes);
   }
 
-  /** The node has crashed: nobody hears from it any more, and it hears nothing. */
+  /** Silences the transport of a crashed node: it neither sends nor receives any more. */
   silence(): void {
     this.#silent = true;
   }

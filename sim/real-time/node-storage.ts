@@ -19,7 +19,7 @@ import type { Storage } from "../../host/traits/storage.js";
 export interface NodeStorage {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
-  /** The node crashes: nothing more is written. */
+  /** Simulates a crash of the node, after which nothing more is written. */
   halt(): void;
 }
 
@@ -107,7 +107,7 @@ class HaltingFile implements WalFile {
   }
 }
 
-/** A file that a dead process creates. */
+/** The file that a crashed process gets when it creates one. It discards all writes. */
 const NO_FILE: WalFile = {
   size: () => 0,
   read: () => 0,

@@ -17,7 +17,7 @@ export type KvIncarnation = NodeIncarnation<KvResult, CheckedKvMachine>;
 
 /** How long a client keeps proposing the same command, in ms: through an election or two. */
 export const MAX_INSISTENCE = 4000;
-/** How long it waits for each response, in ms: two of the longest election timeouts. */
+/** How long a client waits for each response, in ms: two of the longest election timeouts. */
 const TIMEOUT = 250;
 /** One attempt in this many is abandoned at once. */
 const IMPATIENCE = 5;
@@ -80,7 +80,7 @@ export class Requester {
     return error.definite ? "failed" : "unknown";
   }
 
-  /** The leader that was just named, otherwise any leader, and one time in this many any node. */
+  /** Chooses a node: the leader that was just named, or else any leader, or one time in `elsewhere` any node. */
   #whom(elsewhere: number): NodeId | undefined {
     const hint = this.#hint;
     this.#hint = 0;

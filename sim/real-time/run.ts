@@ -52,12 +52,12 @@ export const MOST_REAL_TIME_NODES = MAX_REAL_TIME_NODES;
 
 export interface RealTimeRunOptions {
   readonly nodes: number;
-  /** How long faults go on. */
+  /** For how many seconds faults are injected. */
   readonly seconds: number;
   readonly transport?: TransportName;
-  /** Decides what is drawn, but not when it happens. */
+  /** The seed, which decides what is drawn, but not when it happens. */
   readonly seed?: number;
-  /** Default: all of REAL_TIME_FAULTS. A factor makes a fault more or less frequent. */
+  /** The faults to inject, each with a factor for its frequency. Default: all of REAL_TIME_FAULTS. */
   readonly faults?: FaultMix<RealTimeFault>;
   readonly clients?: number;
   /** Whether the machines keep sessions and idempotency keys. They do by default, except over UDP, like `metalraft
@@ -81,7 +81,7 @@ export interface RealTimeRunOptions {
 
 /** The result of a run. */
 export interface RealTimeRunResult extends ClientCounts {
-  /** The value under which existing programs find it. */
+  /** Marks the result as that of a run in real time. Existing programs rely on this value. */
   readonly mode: "timefull";
   readonly seed: number;
   readonly nodes: number;

@@ -4,10 +4,10 @@ import { encodeCommand } from "../../host/kv/command.js";
 import type { KvCluster, KvIncarnation } from "./requester.js";
 import { within } from "./waiting.js";
 
-/** How long to wait for the response to that command before proposing another, in ms. */
+/** How long to wait for the response to the final command before proposing another, in ms. */
 const TIMEOUT = 1000;
 
-/** @throws {WaitTimeoutError} if it does not happen */
+/** @throws {WaitTimeoutError} unless the cluster commits one more command, and all nodes reach the same state */
 export async function settle(cluster: KvCluster): Promise<void> {
   const committed = await commit(cluster);
   const incarnations = await cluster.until("all nodes have applied the whole log", () => {
