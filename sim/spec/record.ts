@@ -23,7 +23,7 @@ import {
 } from "./trace.js";
 import { type SpecMessage, specConfiguration, specEntry, specMessage } from "./words.js";
 
-/** The names of steps in the specification. The others do not affect a node, or a node does not learn of them yet. */
+/** The specification's event for each kind of step. Other steps affect no node, or not yet. */
 const EVENTS: Partial<Record<Step["do"], SpecEvent>> = {
   DELIVER: "receive",
   PROPOSE: "propose",
@@ -51,7 +51,7 @@ const EVENTS: Partial<Record<Step["do"], SpecEvent>> = {
 
 /** Events that still affect a node whose core has stopped: it hears nothing, but its disk continues to write. */
 const EVENTS_OF_STOPPED: readonly SpecEvent[] = ["durable", "crash"];
-/** Steps that no flush follows, and steps that are one. */
+/** The steps that no flush follows, and the steps that are themselves a flush. */
 const NEVER_FLUSHED: readonly Step["do"][] = ["SNAPSHOT", "INSTALL"];
 const ALWAYS_FLUSHED: readonly Step["do"][] = ["FLUSH", "RESTART"];
 

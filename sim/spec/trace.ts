@@ -14,10 +14,10 @@ export interface SpecHeader {
   /** Digest of the core. */
   readonly core: string;
   readonly seed: number;
-  /** Ids are 1, 2, ... */
+  /** The number of nodes, whose ids are 1, 2, and so on. */
   readonly nodes: number;
   readonly bootstrap: SpecConfiguration;
-  /** Writes are durable at once. */
+  /** Whether writes are durable at once. */
   readonly synchronous: boolean;
 }
 
@@ -67,13 +67,13 @@ export interface SpecLine {
   readonly message?: SpecMessage;
   /** The requested configuration. */
   readonly configuration?: SpecConfiguration;
-  /** No flush followed. */
+  /** Whether the step was taken without a flush after it. */
   readonly hold: boolean;
-  /** Stopped: an effect failed, and the node does nothing any more. Died: it crashed in the middle of a flush. */
+  /** The node's state after the step. "stopped": an effect failed. "died": it crashed in the middle of a flush. */
   readonly end: "works" | "stopped" | "died";
-  /** Messages that it made, and whether each waits for the writes before it. */
+  /** The messages that the node made, and whether each waits for the writes before it. */
   readonly sends: readonly { readonly message: SpecMessage; readonly waits: boolean }[];
-  /** Null while the node is down. */
+  /** The node's state in memory; null while it is down. */
   readonly memory: SpecMemory | null;
   /** The log as written to the disk. */
   readonly log: LogChange;

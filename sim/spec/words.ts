@@ -19,7 +19,7 @@ import {
 import { entrySizeAt } from "../../host/core/entry.js";
 import { membersOf } from "../base/messages.js";
 
-/** Sets of ids, in ascending order. */
+/** A configuration as the specification has it: sets of ids, in ascending order. */
 export interface SpecConfiguration {
   readonly voters: readonly number[];
   readonly outgoing: readonly number[];
@@ -30,11 +30,11 @@ export interface SpecConfiguration {
 export interface SpecEntry {
   readonly term: number;
   readonly kind: "command" | "noop" | "configuration";
-  /** Of an entry of that kind. */
+  /** The configuration, if this is a configuration entry. */
   readonly configuration?: SpecConfiguration;
 }
 
-/** A message: its kind in the specification, and its fields there. */
+/** A message as the specification has it: its kind and its fields. */
 export interface SpecMessage {
   readonly kind: string;
   readonly from: number;
@@ -43,7 +43,7 @@ export interface SpecMessage {
   readonly [field: string]: number | string | boolean | readonly SpecEntry[];
 }
 
-/** A configuration in wire form. */
+/** Converts a configuration in wire form into the specification's. */
 export function specConfiguration(bytes: Uint8Array): SpecConfiguration {
   const members = membersOf(bytes);
   const having = (role: number) => members.filter(({ roles }) => (roles & role) !== 0).map(({ id }) => id);
@@ -55,14 +55,14 @@ export function specConfiguration(bytes: Uint8Array): SpecConfiguration {
   };
 }
 
-/** The part of an entry that matters there. A witness's copy of a command counts as the same entry. */
+/** Converts an entry into the specification's. A witness's copy of a command counts as the same entry. */
 export function specEntry(term: number, kind: number, payload: Uint8Array): SpecEntry {
   if (kind === EntryKind.NOOP) return { term, kind: "noop" };
   if (kind !== EntryKind.CONFIGURATION) return { term, kind: "command" };
   return { term, kind: "configuration", configuration: specConfiguration(payload) };
 }
 
-/** A message in wire form. */
+/** Converts a message in wire form into the specification's. */
 export function specMessage(bytes: Uint8Array): SpecMessage {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const flags = view.getUint32(Header.flags, true);
