@@ -1,5 +1,6 @@
 /** The context of the parts that guard a cluster while its programs change. */
 
+import { MemberRole } from "../core/abi.js";
 import type { Machine, StateStore } from "../machine/machine.js";
 import type { ClusterContext } from "../member/context.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
@@ -40,6 +41,12 @@ export function isResyncSource(context: ProgramContext): boolean {
   return (
     context.record.facts.resync?.from === context.id && context.peers().some((peer) => isResyncPending(context, peer))
   );
+}
+
+/** Whether this member and the peers that have responded are a majority of the voters. */
+export function isMajority({ id, node }: ProgramContext, hasResponded: (peer: NodeId) => boolean): boolean {
+  const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);
+  return 2 * voters.filter((voter) => voter.id === id || hasResponded(voter.id)).length > voters.length;
 }
 
 /** Such as "member 2" or "members 2, 3". */

@@ -26,6 +26,7 @@ export type ReplicaNoticeKind =
   | "state-needed"
   | "resynced"
   | "resync-backup"
+  | "resync-changed"
   | "schema-differs"
   | "digest-failed"
   | "digest-missing"

@@ -4,6 +4,7 @@ import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { OUTBOX_MUTANTS } from "./hosts/outbox.js";
+import { OVERLAP_MUTANTS } from "./hosts/overlaps.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
@@ -31,4 +32,5 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,
   ...SKIP_VARIABLE_MUTANTS,
+  ...OVERLAP_MUTANTS,
 ];

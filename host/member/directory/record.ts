@@ -15,6 +15,7 @@ export type SkippedCommands = Readonly<Record<number, number>>;
 
 /** See replica/divergence/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
 export interface ResyncOrder {
+  /** Rises by more than Raft's term with each order that is given in touch with a majority, and with no other. */
   readonly term: number;
   readonly number: number;
   readonly from: NodeId;

@@ -42,6 +42,8 @@ export interface ProgramStatus {
   readonly platform?: MemberPlatform | undefined;
   /** The latest order that it knows. Releases before 0.6.0 follow none. */
   readonly resync?: ResyncOrder;
+  /** It is pending, but has copied the source of that order already. Release 1.0.0 omits this. */
+  readonly hasResyncCopy?: boolean;
   /** Its state is of the active version and follows the log, so it can be the source of a resync. */
   readonly canSendState?: boolean;
   /** Releases before 0.7.0 leave out the following. */

@@ -10,6 +10,7 @@ import type { PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { CodeStatus, OutcomeRange, Poll, PollResponse, ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
 import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
+import { disputesSkip } from "../faulty-code/skip-agreement.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
 import type { PreviousGuard } from "./previous-guard.js";
 
@@ -111,7 +112,8 @@ export class EditDetector implements PeerSubscriber {
 
   polled(peer: NodeId, { next, range }: Poll, { lent, slots, status }: PollResponse): void {
     const { interpreter, machine } = this.#context;
-    if (lent !== undefined) interpreter.journal.borrow(next, lent);
+    // A member that misses a borrowed outcome takes a peer's state, which would forestall the operator's choice.
+    if (lent !== undefined && !disputesSkip(this.#context, status)) interpreter.journal.borrow(next, lent);
     const isUpgraded = interpreter.versions.bundle === undefined && status.release.version > machine.version;
     if (range !== undefined) this.#compareOutcomes(peer, range, slots, isUpgraded);
   }

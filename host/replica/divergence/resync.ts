@@ -11,6 +11,9 @@
  *
  * The source saves too, before it sends anything: a replay, or a new member, might compute another state from its log.
  * A member that differs is *pending* until it is done. Its standing is "copying", and it passes no outcome on.
+ *
+ * An order that is given in touch with a majority overrules all that were given without one and that it has not met. If
+ * the source is removed and no member has its state, the lowest pending member gives a new order with itself as source.
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
@@ -20,10 +23,11 @@ import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isResyncPending, type ProgramContext } from "../context.js";
+import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
 import { backupOfState } from "../copying/state-backup.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import type { ReplicaParts } from "../parts.js";
+import { RIGHTS } from "../standing.js";
 import type { EditDetector } from "./edit-detector.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
@@ -64,6 +68,11 @@ export class Resync implements PeerSubscriber {
     return this.#isPending ? `member ${this.context.id} is copying the state of member ${this.order.from}` : undefined;
   }
 
+  /** Whether this member is saving a copy of the source. A snapshot from the leader, who may be pending too, spoils it. */
+  get hasCopy(): boolean {
+    return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
+  }
+
   /** The members whose state is right, while others are pending. Otherwise undefined. */
   get trusted(): NodeId[] | undefined {
     const { id, peers } = this.context;
@@ -85,8 +94,27 @@ export class Resync implements PeerSubscriber {
     await this.#deciding.done;
   }
 
-  learn(_: NodeId, { resync = NO_RESYNC }: ProgramStatus): void {
+  learn(peer: NodeId, { resync = NO_RESYNC }: ProgramStatus): void {
+    const { node, peers } = this.context;
+    // A member that joins knows its leader before it knows the members.
+    if (peer !== node.status.leader && !peers().includes(peer)) return;
+    if (mergeOrders(this.order, resync) === resync && resync !== NO_RESYNC) this.#reportConflicts(resync);
     this.#merge(resync);
+  }
+
+  /** @param next overrules this member's order, and may have been given without knowledge of that or of this member */
+  #reportConflicts(next: ResyncOrder): void {
+    const { id, notice, phases, record } = this.context;
+    const { from, number } = this.order;
+    if (from !== next.from && number >= next.number) {
+      const message = `the resync from member ${from} is dropped, because members that had not heard of it have begun one from member ${next.from}. If that is the wrong source, restore the backup that the resync leaves on member ${from}`;
+      notice({ kind: "resync-changed", message });
+    }
+    const hadState = record.hasRun ? !record.isDamaged : phases.hasReached("checking");
+    if (hadState && !next.unsaved.includes(id)) {
+      const message = `the resync from member ${next.from} leaves out member ${id}, which has joined meanwhile and keeps its own state: run "metalraft resync --from ${next.from}" again`;
+      notice({ kind: "resync-changed", message });
+    }
   }
 
   #merge(order: ResyncOrder): void {
@@ -126,22 +154,24 @@ export class Resync implements PeerSubscriber {
     return this.order.unsaved.includes(id) && !queue.isSealed && !signal.aborted;
   }
 
-  /** A snapshot from the leader, who may be pending too, spoils a copy. */
-  get #hasCopy(): boolean {
-    return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
-  }
-
   async #decide(from: NodeId): Promise<void> {
-    const { id, node, peers, record } = this.context;
+    const { node, record } = this.context;
     await this.monitor.compareAll();
     this.#expectSource(from);
     const equal = await this.#membersEqualTo(from);
+    const hasMajority = isMajority(this.context, (peer) => this.monitor.statusOf(peer) !== undefined);
+    this.#give(from, equal, hasMajority ? node.term + 1 : 0);
+    await record.durable().catch(() => undefined);
+    await this.monitor.round();
+  }
+
+  /** @param lead the amount by which the new order's term exceeds that of the last order */
+  #give(from: NodeId, equal: readonly NodeId[], lead: number): void {
+    const { id, peers } = this.context;
     const unsaved = [id, ...peers()].sort((one, other) => one - other);
     const differing = unsaved.filter((member) => member !== from && !equal.includes(member));
     const { number, term } = this.order;
-    this.#merge({ term: Math.max(term, node.term), number: number + 1, from, differing, unsaved });
-    await record.durable().catch(() => undefined);
-    await this.monitor.round();
+    this.#merge({ term: term + lead, number: number + 1, from, differing, unsaved });
   }
 
   #expectSource(from: NodeId): void {
@@ -182,7 +212,7 @@ export class Resync implements PeerSubscriber {
       interpreter.journal.ignoreUpTo(index);
       const isRecorded = await succeeds(record.update({ wrongUpTo: index }));
       if (!isRecorded) await sleep(this.context.runtime, this.context.electionTimeout, this.context.signal);
-      else if (number === this.order.number && (this.#hasCopy || !this.#isPending)) {
+      else if (number === this.order.number && (this.hasCopy || !this.#isPending)) {
         if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });
         this.#merge({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
         void this.monitor.round();
@@ -197,21 +227,37 @@ export class Resync implements PeerSubscriber {
    * @returns whether it has copied a state
    */
   async #takeCopy(): Promise<boolean> {
-    const { interpreter, peers } = this.context;
-    while (this.#isPending && !this.#hasCopy) {
+    const { id, interpreter, notice } = this.context;
+    while (this.#isPending && !this.hasCopy) {
       const { from } = this.order;
       const result = await this.replacement.replaceWrong({
         cause: "of metalraft resync",
         source: from,
         isWanted: () => this.#isPending && this.order.from === from,
-        isLastState: () => !peers().includes(from),
+        isLastState: () => this.order.from === from && this.#succeedsSource,
         prepare: () => this.#keepOldState(),
       });
-      if (result === "unwanted") continue;
-      this.#copy = { from, index: interpreter.resumedAt };
-      return result === "copied";
+      if (result === "copied") {
+        this.#copy = { from, index: interpreter.resumedAt };
+        return true;
+      }
+      if (result === "unwanted" || this.order.from !== from) continue;
+      const message = `member ${id} keeps its state, and any other members copy it, because member ${from} was removed before the resync had copied its state`;
+      notice({ kind: "resync-changed", message });
+      this.#give(id, [], 0);
     }
     return false;
+  }
+
+  /** Whether the source is removed for good, no peer has or may soon offer its state, and no lower member is pending. */
+  get #succeedsSource(): boolean {
+    const { id, node, peers } = this.context;
+    const yields = (peer: NodeId) => {
+      const { hasResyncCopy, standing = "sound" } = this.monitor.statusOf(peer) ?? {};
+      const isAhead = peer < id && isResyncPending(this.context, peer);
+      return peer !== this.order.from && !isAhead && hasResyncCopy !== true && RIGHTS[standing].sendsState === "never";
+    };
+    return !node.status.changePending && peers().every(yields);
   }
 
   /** The operator may have chosen the wrong source. A member that cannot write the backup still takes its copy, or a full disk would bar the repair. */

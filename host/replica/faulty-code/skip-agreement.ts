@@ -14,21 +14,40 @@
  */
 
 import { sleep } from "../../base/runtime.js";
-import { MemberRole } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import type { ProgramContext } from "../context.js";
+import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import type { QueuedEntry } from "../state/batches.js";
 import { decodeEntry, isEntry } from "../state/entry.js";
 import { type SkipVerdict, StateNeededError } from "../state/interpreter.js";
+import { SKIPPED } from "../state/outcome-journal.js";
 import { entryIn, SKIP_VARIABLE } from "../state/skip-rules.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 
 export interface SkippedHandler {
   readonly kind: "command" | "query" | "due";
   readonly name: string;
+}
+
+/**
+ * Whether one of this member and a peer skips a command that the other has finished. Their states differ then, and
+ * only the operator may choose between them.
+ */
+export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, skipVerdicts = {} }: ProgramStatus) {
+  const hasApplied = (index: number, seedLow: number) =>
+    interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
+  return (
+    Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
+    Object.entries(skipVerdicts).some(([key, theirs]) =>
+      conflict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
+    )
+  );
+}
+
+function conflict(one: SkipVerdict, other: SkipVerdict): boolean {
+  return one !== "open" && other !== "open" && one !== other;
 }
 
 export class SkipAgreement implements PeerSubscriber {
@@ -74,10 +93,15 @@ export class SkipAgreement implements PeerSubscriber {
     return { skipValues: values, skipVerdicts: Object.fromEntries(verdicts) };
   }
 
-  learn(peer: NodeId, { skipValues = [], skipVerdicts = {} }: ProgramStatus): void {
-    const { id, interpreter, notices } = this.context;
+  learn(peer: NodeId, { resync, skipValues = [], skipVerdicts = {} }: ProgramStatus): void {
+    const { id, interpreter, notices, record } = this.context;
+    this.#reportLostCommands();
     if (!interpreter.versions.hasBundles) return;
     interpreter.rules.learnValues(peer, skipValues);
+    // Any other member may be down or removed, and never finish.
+    const isResyncing = [resync, record.facts.resync].some((order) =>
+      order?.unsaved.some((member) => member === id || member === peer),
+    );
     for (const [key, theirs] of Object.entries(skipVerdicts)) {
       const [index, seed] = entryIn(key) ?? [0, 0];
       // A request that is settled needs no further spreading.
@@ -87,7 +111,7 @@ export class SkipAgreement implements PeerSubscriber {
       if (theirs === "off" && stalled?.kind === "command" && stalled.index === index) {
         const message = `member ${peer} skips the command at index ${index}: restart member ${id}, which then skips it too. Give it the same ${SKIP_VARIABLE}`;
         notices.once({ kind: "command-skipped", message });
-      } else if (own !== "open" && theirs !== "open" && own !== theirs && !this.#isResyncing) {
+      } else if (conflict(own, theirs) && !isResyncing) {
         const [skipping, finishing] = own === "off" ? [id, peer] : [peer, id];
         const hint = `run "metalraft resync --from ${finishing}" to keep its effect, or "metalraft resync --from ${skipping}" to drop it`;
         notices.once({
@@ -121,6 +145,19 @@ export class SkipAgreement implements PeerSubscriber {
     this.context.interpreter.rules.keepValuesOf(this.context.peers());
   }
 
+  /** A member that lags far gets the leader's snapshot before the operator can choose a state. */
+  #reportLostCommands(): void {
+    const { id, interpreter, notices } = this.context;
+    const { journal, resumedAt, rules, skips } = interpreter;
+    if (isResyncPending(this.context)) return;
+    const skipped = Object.entries(skips.all ?? {}).map(([index, seed]) => ({ index: Number(index), seed }));
+    for (const { index, seed } of [...rules.inEffect, ...skipped]) {
+      if (index > resumedAt || (journal.find({ seedLow: seed }, index) ?? SKIPPED) === SKIPPED) continue;
+      const message = `member ${id} had applied the command at index ${index}, and has since loaded a state that skips it. Its effect is lost, although its caller may have the result`;
+      notices.once({ kind: "command-skipped", message });
+    }
+  }
+
   /** The member has caught up, so each request that it has not granted has come too late. */
   reportIgnored(): void {
     const { interpreter } = this.context;
@@ -141,10 +178,6 @@ export class SkipAgreement implements PeerSubscriber {
     return `it has passed index ${index}, and has no record of a command there. Check the value, or remove it`;
   }
 
-  get #isResyncing(): boolean {
-    return (this.context.record.facts.resync?.unsaved.length ?? 0) > 0;
-  }
-
   /** Waits for the verdicts of a majority: if a majority has finished the command, at least one of them is among those. */
   async #askPeers(index: number, seed: number): Promise<SkipVerdict[]> {
     const { heartbeat, id, node, peers, runtime, signal } = this.context;
@@ -153,9 +186,8 @@ export class SkipAgreement implements PeerSubscriber {
       const asked = [...new Set([...peers(), node.status.leader])].filter((peer) => peer !== 0 && peer !== id);
       const statuses = await Promise.all(asked.map((peer) => this.monitor.poll(peer)));
       const verdicts = statuses.flatMap((status) => (status === undefined ? [] : verdictIn(status, index, seed)));
-      const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);
-      const heard = voters.filter((voter) => voter.id === id || statuses[asked.indexOf(voter.id)] !== undefined);
-      if (verdicts.some((verdict) => verdict !== "open") || 2 * heard.length > voters.length) return verdicts;
+      const hasMajority = isMajority(this.context, (peer) => statuses[asked.indexOf(peer)] !== undefined);
+      if (hasMajority || verdicts.some((verdict) => verdict !== "open")) return verdicts;
     }
     throw new StateNeededError(
       `the command at index ${index} is neither skipped nor applied`,

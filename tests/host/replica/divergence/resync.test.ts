@@ -242,3 +242,51 @@ it("a member that joins later copies the source, although that leader still has 
   await cluster.run(3, 26, { contact: source });
   await cluster.expectMended(lines);
 });
+
+describe("a resync that meets another change", () => {
+  it.each([1, 2])("yields to the order of a majority, if a member that is cut off gave it %i times", async (times) => {
+    const cluster = await split([22, 22, 24]);
+    await cluster.isolate(3);
+    for (let time = 0; time < times; time++) await cluster.resync(3);
+    await cluster.resync(1);
+    await cluster.sleep(2000);
+    cluster.isolated.clear();
+    await cluster.sleep(2000);
+    await cluster.expectMended("22");
+    expect(cluster.told).toContain("the resync from member 3 is dropped");
+  });
+
+  it("ends with the member that has given it, if that is removed before it has told anybody", async () => {
+    const cluster = await split([22, 22, 24]);
+    await cluster.isolate(3);
+    await cluster.resync(3);
+    await cluster.remove(3);
+    cluster.isolated.clear();
+    await cluster.sleep(2000);
+    expect(cluster.told).not.toContain("takes the state");
+  });
+
+  it("names a member that has joined while the order was given elsewhere", async () => {
+    const cluster = await split([22, 22, 24]);
+    await cluster.isolate(3);
+    await cluster.run(4, 22, { contact: 1 });
+    await cluster.resync(3);
+    cluster.isolated.clear();
+    await cluster.sleep(2000);
+    expect(cluster.told).toContain("the resync from member 3 leaves out member 4");
+    await cluster.resync(3);
+    await cluster.expectMended("24");
+  });
+
+  it("gives all members one state if its source is removed before any has a copy", async () => {
+    const cluster = await split([22, 24, 26]);
+    cluster.drops = (from, _, bytes) => from === 1 && Buffer.from(bytes).includes("sessions");
+    await cluster.resync(1);
+    await cluster.crash(1);
+    await cluster.remove(1);
+    await cluster.sleep(2000);
+    expect(cluster.told).toContain("member 2 keeps its state");
+    await cluster.expectMended("24");
+    expect(cluster.told).not.toContain("now has the state of member 1");
+  });
+});

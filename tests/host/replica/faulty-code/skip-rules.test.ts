@@ -1,6 +1,6 @@
 /** METALRAFT_SKIP, on the virtual clock. The world of replicas applies it under faults, and the guide's test with real processes. */
 
-import { expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { Machine } from "../../../../host/index.js";
 import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { decodeData } from "../../../../host/machine/codec.js";
@@ -293,4 +293,52 @@ it.each([
   await cluster.restart(machine, cluster.advice.map(type), 1);
   await cluster.sleep(2 * STALL_MS);
   expect(/ignores "add@.*/.exec(cluster.told)?.[0].match(/has finished|is mistyped/g)).toEqual([reason]);
+});
+
+describe("a member that has finished a command which the others skip", () => {
+  const CHOICE = /member \d skips the command at index \d+, which member 3 has applied: .*resync --from 3/;
+
+  /** Member 3 is down, and the others have refused a later call. */
+  async function dispute(cluster = new Shop(3), isRunning = false) {
+    const machine = cluster.release(FAULTY, (id) => id !== 3 && never());
+    if (isRunning) await cluster.add(3, "slow").then(() => cluster.sleep(STALL_MS + 500));
+    else await cluster.stall(machine);
+    await cluster.crash(3);
+    await cluster.restart(machine, cluster.advice, 1, 2);
+    await expect(cluster.add(1, "later")).rejects.toMatchObject(SKIPPED);
+    return { cluster, machine };
+  }
+
+  it("keeps its state until the operator has chosen, although the others lend it their outcomes", async () => {
+    const { cluster, machine } = await dispute();
+    await cluster.restart(machine, cluster.advice, 1, 2);
+    await cluster.start(machine, 3);
+    await cluster.sleep(2000);
+    expect(cluster.told).toMatch(CHOICE);
+    await cluster.settle(operationsOf(cluster.member(3)).resync(3, 20_000));
+    expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "slow", "later"]));
+  });
+
+  it("says that the effect is lost if it needs the leader's snapshot", async () => {
+    const { cluster, machine } = await dispute();
+    await cluster.settle(Promise.all([1, 2].map((id) => cluster.member(id).node.renewSnapshot())));
+    await cluster.restart(machine, cluster.advice, 1, 2);
+    await cluster.start(machine, 3);
+    await cluster.sleep(2000);
+    expect(cluster.told).toMatch(/member 3 had applied the command at index \d+, and has since loaded/);
+    expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first"]));
+  });
+
+  it("is named although a member that was removed has never finished a resync", async () => {
+    const cluster = new Shop(4);
+    await cluster.startAll(cluster.release(FAULTY, (id) => id !== 3 && never()));
+    await cluster.crash(4);
+    await cluster.sleep(1000);
+    await cluster.settle(operationsOf(cluster.member(1)).resync(1, 20_000));
+    await cluster.remove(4);
+    const { machine } = await dispute(cluster, true);
+    await cluster.start(machine, 3);
+    await cluster.sleep(2000);
+    expect(cluster.told).toMatch(CHOICE);
+  });
 });

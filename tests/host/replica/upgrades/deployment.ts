@@ -33,6 +33,21 @@ export class Deployment extends VirtualCluster {
     await this.stop(...ids);
   }
 
+  /** Cuts a member off, and waits until the others lead without it. */
+  async isolate(id: number): Promise<void> {
+    this.isolated.add(id);
+    await this.until(() => this.member(id).leader === 0 && this.#leader);
+  }
+
+  async remove(id: number): Promise<void> {
+    await this.sleep(1000);
+    await this.settle((await this.until(() => this.#leader)).node.removeMember(id));
+  }
+
+  get #leader() {
+    return [...this.running.values()].find(({ id, isLeader }) => isLeader && !this.isolated.has(id));
+  }
+
   /** Restarts members one after the other. */
   async roll<State, C, Q>(machine: Machine<State, C, Q>, ...ids: number[]): Promise<void> {
     for (const id of ids) {
