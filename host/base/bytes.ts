@@ -8,11 +8,12 @@
 import { expectBytes } from "./checks.js";
 
 const NO_BYTES = new Uint8Array(0);
-/** Enough for most commands without growing. */
+/** A writer's first buffer in bytes, which is enough for most commands. */
 const INITIAL_CAPACITY = 1024;
 /**
- * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and during a garbage
- * collection each new buffer costs a marking step. The limit therefore covers the longest command of a server.
+ * The largest buffer that is kept for the next writer. A writer that has to grow makes a buffer for each doubling, and
+ * during a garbage collection each new buffer costs a marking step. The limit therefore covers the longest command of a
+ * server.
  */
 const MAX_POOLED_BYTES = 4 << 20;
 const TWO_TO_32 = 2 ** 32;
@@ -34,7 +35,7 @@ export class FieldReader {
     return this.#fault;
   }
 
-  /** Whether the fault is that there were too few bytes. */
+  /** Whether reading failed because the input ended too early. */
   get isShort(): boolean {
     return this.#isShort;
   }
@@ -85,7 +86,7 @@ export class FieldReader {
     return this.#take(length) ? this.#bytes.subarray(this.#offset - length, this.#offset) : NO_BYTES;
   }
 
-  /** A value, without a copy. */
+  /** Reads a u32 length and that many bytes, without copying them. */
   part(): Uint8Array {
     return this.view(this.u32());
   }
@@ -96,7 +97,7 @@ export class FieldReader {
     return new Uint8Array(this.part());
   }
 
-  /** Makes anything that follows a fault. */
+  /** Records a fault if any bytes are left unread. */
   end(): void {
     if (this.left > 0) this.fail(`${this.left} bytes follow the end`);
   }
@@ -184,7 +185,7 @@ export class FieldWriter {
     this.u32(Math.floor(value / TWO_TO_32));
   }
 
-  /** The 64 bits of a number. */
+  /** Writes the low 64 bits of a bigint. */
   i64(value: bigint): void {
     if (value === 0n) {
       this.u32(0);
@@ -196,20 +197,20 @@ export class FieldWriter {
     this.u32(Number(bits >> 32n));
   }
 
-  /** The bytes as they are. */
+  /** Writes bytes without their length. */
   bytes(bytes: Uint8Array): void {
     expectBytes("what is encoded", bytes);
     this.#extend(bytes.length);
     this.#bytes.set(bytes, this.#length - bytes.length);
   }
 
-  /** A byte for each character. */
+  /** Writes a text with one byte for each character, and without its length. */
   latin1(text: string): void {
     this.#extend(text.length);
     for (let at = 0; at < text.length; at++) this.#put(at - text.length, text.charCodeAt(at));
   }
 
-  /** A u32 length and that many bytes. */
+  /** Writes a u32 length and that many bytes. */
   value(value: Uint8Array): void {
     expectBytes("a value", value);
     this.u32(value.length);

@@ -3,7 +3,7 @@
  * casts, get a message that names the value and says what to give instead.
  */
 
-/** setTimeout accepts no more: a longer time would end at once. */
+/** The longest delay that `setTimeout` accepts. A longer one would end at once. */
 const MAX_MS = 0x7fffffff;
 const MAX_ID = 0xffffffff;
 
@@ -18,15 +18,12 @@ export function notBytesError(what: string, value: unknown): TypeError {
   return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${hint}`);
 }
 
-/** @throws {TypeError} */
+/** Throws a TypeError unless the value is a Uint8Array. */
 export function expectBytes(what: string, value: unknown): asserts value is Uint8Array {
   if (!isBytes(value)) throw notBytesError(what, value);
 }
 
-/**
- * An object with these methods.
- * @throws {TypeError}
- */
+/** Throws a TypeError unless the value is an object with these methods. */
 export function expectObject(what: string, value: unknown, methods: readonly string[] = []): void {
   if (typeof value !== "object" || value === null)
     throw new TypeError(`${what} is ${kindOfSecret(value)}: give an object`);
@@ -35,41 +32,34 @@ export function expectObject(what: string, value: unknown, methods: readonly str
   }
 }
 
-/**
- * A non-empty string.
- * @throws {TypeError}
- */
+/** Throws a TypeError unless the value is a non-empty string. */
 export function expectText(what: string, value: unknown): asserts value is string {
   if (typeof value !== "string" || value === "")
     throw new TypeError(`${what} is ${kindOf(value)}: give a non-empty string`);
 }
 
-/** @throws {TypeError} */
 export function expectNumber(what: string, value: unknown): void {
   if (typeof value !== "number") throw new TypeError(`${what} is ${kindOf(value)}: give a number`);
 }
 
-/** @throws {RangeError} */
+/** Throws a RangeError unless the value is a node id of at least `min`. */
 export function expectNodeId(what: string, value: unknown, min = 1): void {
   expectWhole(what, value, min, MAX_ID);
 }
 
-/** @throws {RangeError} */
+/** Throws a RangeError unless the value is a whole number from `min` to `max`. */
 export function expectWhole(what: string, value: unknown, min: number, max: number): void {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return;
   throw new RangeError(`${what} is ${kindOf(value)}: give a whole number from ${min} to ${max}`);
 }
 
-/**
- * An optional time in ms.
- * @throws {RangeError}
- */
+/** Throws a RangeError unless the value is undefined, or a time in ms that `setTimeout` accepts. */
 export function expectTime(what: string, value: unknown): void {
   if (value === undefined || (typeof value === "number" && value >= 0 && value <= MAX_MS)) return;
   throw new RangeError(`${what} is ${kindOf(value)}: give ms, from 0 to ${MAX_MS}`);
 }
 
-/** @throws {TypeError} unless it is a function or undefined */
+/** Throws a TypeError unless the value is a function or undefined. */
 export function expectFunction(what: string, value: unknown): void {
   if (value !== undefined && typeof value !== "function") {
     throw new TypeError(`${what} is ${kindOf(value)}: give a function, or leave it out`);

@@ -3,7 +3,10 @@
 import { createRequire } from "node:module";
 import { portableCrc32c } from "./portable-crc32c.js";
 
-/** Bundlers must not follow this call to the native file. Turbopack would, without its comment. */
+/**
+ * Loads the native CRC-32C, if there is one. Bundlers must not follow this call to the native file, and Turbopack would
+ * without the comment in it.
+ */
 function loadNative(): typeof portableCrc32c | undefined {
   try {
     return createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
@@ -12,5 +15,5 @@ function loadNative(): typeof portableCrc32c | undefined {
   }
 }
 
-/** Takes the bytes, and the checksum of the bytes before them. */
+/** Computes the CRC-32C of some bytes. The second argument is the checksum of the bytes before them. */
 export const crc32c: typeof portableCrc32c = loadNative() ?? portableCrc32c;

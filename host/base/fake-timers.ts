@@ -2,13 +2,18 @@
 
 type TimerName = "queueMicrotask" | "setImmediate" | "setTimeout";
 
-/** Without these, no call completes. */
+/** The timer functions without which no call of a replica completes. */
 export const TICK_TIMERS: readonly TimerName[] = ["queueMicrotask", "setImmediate"];
-/** Several short waits, so that a blocked event loop does not look like a standstill. */
+/**
+ * How many short waits pass before timers count as frozen. One long wait would mistake a blocked event loop for that.
+ */
 const WAITS = 10;
 const WAIT_MS = 25;
 
-/** The functions that are known to call back. Fakes that vitest or Jest installed before this module was loaded have a `clock`. */
+/**
+ * The timer functions that are known to call back. Fakes that vitest or Jest installed before this module was loaded
+ * have a `clock`.
+ */
 const running = new WeakSet<object>(
   [globalThis.queueMicrotask, globalThis.setImmediate, setTimeout].filter((timer) => timer && !("clock" in timer)),
 );
@@ -25,7 +30,10 @@ export function realNextTick(task: () => void): void {
   else realTimeout(task, 0);
 }
 
-/** @returns undefined if the timers are known to run, and otherwise a promise that rejects if they do not */
+/**
+ * Checks that a test has not frozen the named timer functions.
+ * @returns undefined if the timers are known to run, and otherwise a promise that rejects if they do not
+ */
 export function checkTimers(names = TICK_TIMERS): Promise<unknown> | undefined {
   return names.some(isUnknown) ? Promise.all(names.filter(isUnknown).map(probe)) : undefined;
 }

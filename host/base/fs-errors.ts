@@ -1,6 +1,6 @@
 /** The texts of errors, and hints for the system's file errors. All messages about file errors come from here. */
 
-/** By the system's error code. */
+/** The start of the hint for each of the system's error codes. */
 const HINTS: Readonly<Record<string, string>> = {
   ENOSPC: "Free space on this disk, then",
   EDQUOT: "Raise the disk quota or free space, then",
@@ -19,10 +19,10 @@ const HINTS: Readonly<Record<string, string>> = {
   ELOOP: "Check the path: its links lead in a circle",
 };
 const DEFAULT_HINT = "Remove the cause, then";
-/** A chain of causes may be a circle. */
+/** The most causes of an error that are followed, because their chain may be a circle. */
 const MAX_CAUSES = 5;
 
-/** The system's message consists of its code, what that means, and the call with its path. */
+/** Extracts the meaning from a system error's message, which has the code, its meaning, and the call with its path. */
 const SYSTEM_MESSAGE = /^E[A-Z0-9]+: (.+?)(?:, \w+(?: .*)?)?$/s;
 
 /** Names for the system calls that commands make. */
@@ -41,7 +41,7 @@ export function describeFileError(action: string, file: string, cause: unknown, 
   return `cannot ${action} ${file}: ${detail}. ${hint.endsWith("then") ? `${hint} ${next}` : hint}.`;
 }
 
-/** The same for an error from an unknown operation; undefined if it is not about a file. */
+/** Like {@link describeFileError}, for an error of an unknown operation. Undefined if it is not about a file. */
 export function describeUncaughtFileError(error: unknown, next: string): string | undefined {
   if (!(error instanceof Error && "syscall" in error) || codeOf(error) === undefined) return undefined;
   const call = String(error.syscall);

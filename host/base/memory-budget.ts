@@ -16,10 +16,16 @@ export const DEFAULT_CLIENT_MEMORY_BYTES = 128 << 20;
 export const SMALL_BYTES = 64 << 10;
 const LARGE_SHARE = 3 / 4;
 const LARGE_TRANSFER_SHARE = 7 / 8;
-/** The share of the transfers in flight. Small ones have a little more, so that they never queue behind large ones. */
+/**
+ * The share of the budget for transfers in flight. Small ones get a little more, so that they never queue behind large
+ * ones.
+ */
 const IN_FLIGHT_SHARE = 1 / 4;
 const SMALL_IN_FLIGHT_SHARE = 5 / 16;
-/** The most that one transfer counts in that share, so that a huge response does not hold up all others. */
+/**
+ * The largest share of the budget for which one transfer in flight counts, so that a huge response does not hold up all
+ * others.
+ */
 const MAX_WEIGHT_SHARE = 1 / 8;
 
 /** The default total in a process with so many bytes of memory. */
@@ -41,7 +47,7 @@ interface Waiter {
 
 export class MemoryBudget {
   #held = 0;
-  /** The weight of the transfers in flight. */
+  /** The bytes for which all transfers in flight count, each up to `MAX_WEIGHT_SHARE`. */
   #inFlight = 0;
   readonly #smallWaiters = new Set<Waiter>();
   readonly #largeWaiters = new Set<Waiter>();
@@ -113,7 +119,10 @@ export class MemoryBudget {
     };
   }
 
-  /** @returns undefined if it has to wait, and false if no transfer in flight could make room */
+  /**
+   * Grows a transfer to this size and puts it in flight, if there is room.
+   * @returns undefined if it has to wait, and false if no transfer in flight could make room
+   */
   #grant(holding: Holding, bytes: number): boolean | undefined {
     const others = this.#inFlight - (holding.isInFlight ? this.#weight(holding.bytes) : 0);
     const share = bytes > SMALL_BYTES ? IN_FLIGHT_SHARE : SMALL_IN_FLIGHT_SHARE;
@@ -139,7 +148,10 @@ export class MemoryBudget {
     return bytes > SMALL_BYTES ? this.#largeWaiters : this.#smallWaiters;
   }
 
-  /** Not at once: a reservation that grows gives its bytes back first. */
+  /**
+   * Serves the waiting transfers in a microtask. At once would be too early: a reservation that grows first gives its
+   * bytes back.
+   */
   #serveSoon(): void {
     if (this.#isServing || this.waiting === 0) return;
     this.#isServing = true;
@@ -171,13 +183,19 @@ function transferShare(bytes: number): number {
 
 /** The share of one request body or one response. A method that returns false changes nothing. */
 export interface Transfer {
-  /** Grows to this size and is in flight, at once or in the order of arrival. False if the total is taken by what is not in flight. */
+  /**
+   * Grows the transfer to this size and puts it in flight, at once or in the order of arrival. False if reservations
+   * that are not in flight leave no room.
+   */
   acquire(bytes: number): boolean | Promise<boolean>;
   /** Ends the wait of {@link acquire} with false. */
   cancel(): void;
   /** Changes the size without waiting. */
   resize(bytes: number): boolean;
-  /** Leaves the transfers in flight, as a lasting reservation of this size: its client is slow, and must not hold up the others. */
+  /**
+   * Turns the transfer into a lasting reservation of this size, because its client is slow and must not hold up the
+   * transfers in flight.
+   */
   linger(bytes: number): boolean;
   release(): void;
 }
@@ -192,7 +210,10 @@ export class Reservation {
     private readonly isLasting = false,
   ) {}
 
-  /** @returns false if there is no room; then nothing is reserved any more */
+  /**
+   * Changes the size of the reservation.
+   * @returns false if there is no room; then nothing is reserved any more
+   */
   resize(bytes: number): boolean {
     this.release();
     if (!this.budget.tryTake(bytes, this.isLasting)) return false;

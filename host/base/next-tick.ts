@@ -1,6 +1,6 @@
 /** Runs tasks in a later tick of the event loop, in any JavaScript runtime. */
 
-/** Browsers delay nested timeouts by 4 ms, and messages not at all. */
+/** A scheduler that uses a message channel, because browsers delay nested timeouts by 4 ms. */
 function inBrowser(): (task: () => void) => void {
   const tasks: (() => void)[] = [];
   const { port1, port2 } = new MessageChannel();
@@ -17,7 +17,7 @@ function choose(): (task: () => void) => void {
   return "document" in globalThis || "importScripts" in globalThis ? inBrowser() : (task) => void setTimeout(task, 0);
 }
 
-/** Tasks run in the order in which they were given. */
+/** Runs a task in a later tick of the event loop. Tasks run in the order in which they were given. */
 export const runInNextTick = choose();
 
 /**

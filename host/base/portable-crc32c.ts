@@ -1,6 +1,6 @@
 /** CRC-32C (Castagnoli) in JavaScript, eight bytes at a step. */
 
-/** Reflected. */
+/** Castagnoli's polynomial, with its bits reflected. */
 const POLYNOMIAL = 0x82f63b78;
 
 const TABLES = /* @__PURE__ */ makeTables();
@@ -24,7 +24,10 @@ export function portableCrc32c(bytes: Uint8Array, initial = 0): number {
   return crc32cInView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, initial);
 }
 
-/** The same for the bytes [from, to). It allocates nothing, so for a few bytes it is faster than a native call. */
+/**
+ * The CRC-32C of the bytes [from, to) of a view. It allocates nothing, so for a few bytes it is faster than a native
+ * call.
+ */
 export function crc32cInView(view: DataView, from: number, to: number, initial = 0): number {
   let crc = ~initial;
   let at = from;

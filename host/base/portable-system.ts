@@ -10,7 +10,7 @@ export const allowManyListeners: typeof system.allowManyListeners = () => undefi
 export const byteLength: typeof system.byteLength = (data) =>
   typeof data === "string" ? new TextEncoder().encode(data).length : data.length;
 
-/** These runtimes do not tell their memory. An isolate of workerd has this much. */
+/** The memory of a workerd isolate. Runtimes without Node's modules do not report their own. */
 export const processMemoryBytes: typeof system.processMemoryBytes = () => 128 << 20;
 export const heapLimitBytes: typeof system.heapLimitBytes = processMemoryBytes;
 export const oldSpaceBytes: typeof system.oldSpaceBytes = processMemoryBytes;

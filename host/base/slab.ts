@@ -2,12 +2,15 @@
 
 const SLAB_BYTES = 8 << 10;
 
-/** An array keeps its whole slab alive, so all arrays of one allocator should be short-lived. */
+/**
+ * Cuts small arrays from a shared buffer, the slab. An array keeps its whole slab alive, so all arrays of one allocator
+ * should be short-lived.
+ */
 export class SlabAllocator {
   #slab = new ArrayBuffer(0);
   #free = 0;
 
-  /** @returns zeros */
+  /** Returns an array of this many zeros. */
   allocate(bytes: number): Uint8Array {
     if (bytes > SLAB_BYTES / 4) return new Uint8Array(bytes);
     if (bytes > this.#free) {

@@ -14,7 +14,7 @@ export function createSha256(): Sha256 {
   return createHash("sha256");
 }
 
-/** Node warns of a signal with more than ten listeners. */
+/** Turns off Node's warning about more than ten listeners on this signal. */
 export function allowManyListeners(signal: AbortSignal): void {
   setMaxListeners(0, signal);
 }
@@ -33,7 +33,10 @@ export function heapLimitBytes(): number {
   return getHeapStatistics().heap_size_limit;
 }
 
-/** The limit for long-lived objects. The heap's limit also counts the space for young ones, which is much beside a small `--max-old-space-size`. */
+/**
+ * The heap's limit for long-lived objects, in bytes. V8's own limit also counts the space for young ones, which is much
+ * beside a small `--max-old-space-size`.
+ */
 export function oldSpaceBytes(): number {
   const flags = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
   const mebibytes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];

@@ -3,37 +3,40 @@
  * of any system, and with lines in quotes. Ambiguous input is refused.
  */
 
-/** Bytes that are no text. The message names them, with a hint. */
+/** Input cannot be read as text. The message names the input, and has a hint. */
 export class TextError extends Error {
   override readonly name = "TextError";
 }
 
 /** A line that is not blank. */
 export interface TextLine {
-  /** From 1 on, blank lines counted, as editors show it. */
+  /** The line's number as editors show it: from 1, with blank lines counted. */
   readonly number: number;
   readonly text: string;
 }
 
-/** By the byte-order mark. */
+/** The byte-order mark of each encoding. */
 const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
   ["utf-8", [0xef, 0xbb, 0xbf]],
   ["utf-16le", [0xff, 0xfe]],
   ["utf-16be", [0xfe, 0xff]],
 ];
-/** Also the separators of lines, and the marks that change the direction of text. */
+/** Control characters, line separators, and the marks that change the direction of text. */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
-/** PowerShell reads a comma as a list, and `@name` as a variable. Git's bash would drop a backslash. */
+/**
+ * A word that needs no quotes on Windows. PowerShell reads a comma as a list, and `@name` as a variable. Git's bash
+ * would drop a backslash.
+ */
 const PLAIN_WORD_ON_WINDOWS = /^[\w+=:./-]+$/;
 const LINE_END = 0x0a;
 /** A line that a spreadsheet took for one cell: in quotes, with those inside doubled. */
 const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
 
 /**
- * The text that bytes are, with a line feed after each line.
- * @param name their name in errors
- * @throws {TextError} when they are none
+ * Decodes UTF-8 or UTF-16, and ends each line with a line feed.
+ * @param name the input's name in errors
+ * @throws {TextError} if the bytes are not text
  */
 export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
@@ -58,7 +61,7 @@ export function linesOf(text: string): TextLine[] {
   });
 }
 
-/** A stranger's text as one line that a terminal only prints. */
+/** Escapes the control characters of untrusted text, so that a terminal prints it as one harmless line. */
 export function escapeControls(text: string): string {
   return text.replace(CONTROLS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
@@ -82,7 +85,7 @@ function encodingOf(bytes: Uint8Array): string {
   return first === 0 && second !== undefined && second !== 0 ? "utf-16be" : "utf-8";
 }
 
-/** The line that is not UTF-8. */
+/** The number of the first line that is not valid UTF-8. */
 function lineOfFault(bytes: Uint8Array): number {
   const decoder = new TextDecoder("utf-8", { fatal: true });
   for (let from = 0, line = 1; ; line++) {

@@ -52,7 +52,7 @@ export class TimeSlicer {
     }
   }
 
-  /** The time of a tick begins. */
+  /** Starts a time slice, which lapses in the next tick, and returns its end. */
   #endOf(now: number): number {
     const end = now + LONG_WORK_MS;
     this.#later(() => {
@@ -61,7 +61,7 @@ export class TimeSlicer {
     return end;
   }
 
-  /** Waiting tasks get a slice of their own, even if another task has just begun. */
+  /** Starts a new time slice for the waiting tasks, even if another task has just begun one. */
   #begin(): void {
     this.#end = this.#now === undefined ? undefined : this.#endOf(this.#now());
     this.#serve();
@@ -79,5 +79,5 @@ export class TimeSlicer {
   }
 }
 
-/** For all long work in this process's event loop. */
+/** The time slicer that all long work in this process's event loop shares. */
 export const TIME_SLICER = new TimeSlicer(globalThis.setImmediate ?? runInNextTick, () => performance.now());

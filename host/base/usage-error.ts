@@ -11,7 +11,7 @@ export class UsageError extends Error {
   }
 }
 
-/** A message that another one follows. */
+/** Ends a message with a full stop if it has none, so that another sentence can follow. */
 export function sentence(message: string): string {
   return /[.?!]$/.test(message) ? message : `${message}.`;
 }

@@ -33,15 +33,15 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The limits on how long a call in a cluster of boards waits. */
 export interface BoardCallOptions {
-  /** In ms. Default: five election timeouts or five seconds, as on a board. */
+  /** How long the call may wait, in ms. Default: five election timeouts or five seconds, as on a board. */
   readonly timeout?: number | undefined;
-  /** Ends the wait as the timeout does. */
+  /** Stops the wait for the call, as its timeout does. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The options of one query in a cluster of boards. */
 export interface BoardQueryOptions extends BoardCallOptions {
-  /** Boards have no leases, so "lease" is linearizable too. */
+  /** The default is "linearizable". Boards have no leases, so "lease" means the same. */
   readonly consistency?: "linearizable" | "lease" | "local" | undefined;
 }
 
@@ -51,7 +51,7 @@ export interface BoardCallsOptions {
   readonly rpc: Pick<RpcClient, "request">;
   /** Proposes an entry while this member leads. */
   readonly propose: (entry: Uint8Array) => Promise<Applied>;
-  /** Why the member takes no more calls, if it does not. */
+  /** Why the member takes no more calls; undefined while it takes them. */
   readonly stopReason: () => string | undefined;
   /** The default timeout. */
   readonly timeout: number;
@@ -64,12 +64,12 @@ type Recode = () => Uint8Array;
 interface Progress {
   /** The caller has been told that the call has failed. */
   isOver: boolean;
-  /** Attempts of a command that may take effect. */
+  /** The number of the command's attempts that may still take effect, or may have. */
   doubts: number;
   lastError: RaftError;
 }
 
-/** @throws {TypeError} for an option that a call among boards would otherwise ignore */
+/** Throws a TypeError for an option that a call among boards would otherwise ignore. */
 function checkOptions(kind: Call["kind"], options: BoardQueryOptions & { readonly key?: unknown } = {}): void {
   const what = `the options of a ${kind} among boards`;
   expectObject(what, options);
@@ -116,7 +116,10 @@ export class BoardCalls {
     );
   }
 
-  /** The names of an enum may have other numbers in a deployed file that this member has yet to switch to. */
+  /**
+   * A function that encodes a call with enums again. Their names may have other numbers in a deployed file to which
+   * this member has yet to switch.
+   */
   #recodeOf(call: Call, input: unknown): Recode | undefined {
     if (!call.parameters.some((field) => field.enum !== undefined)) return undefined;
     const copy = objectOf(call.parameters, (field) => argumentOf(field, input));
@@ -127,6 +130,7 @@ export class BoardCalls {
   }
 
   /**
+   * Commits a command, and resolves with its result.
    * @param isTyped whether the bytes are a typed call
    * @throws {MachineTrapError | RaftError}
    */
@@ -149,7 +153,10 @@ export class BoardCalls {
     return newest.resultOf(applied);
   }
 
-  /** @throws {MachineTrapError | RaftError} */
+  /**
+   * Runs a query, and resolves with its result.
+   * @throws {MachineTrapError | RaftError}
+   */
   async query(
     bytes: Uint8Array,
     options: BoardQueryOptions = {},
@@ -182,7 +189,7 @@ export class BoardCalls {
     this.#hasCaughtUp = true;
   }
 
-  /** A previous machine of interface 1 would take a typed call for one of its own. */
+  /** Throws while a previous machine of interface 1 runs, which would take a typed call for one of its own. */
   #expectTyped(): void {
     const { running } = this.#options.machine;
     if (!running.isTyped) throw running.errorOf(CallCode.UNKNOWN_CALL);
@@ -231,7 +238,10 @@ export class BoardCalls {
     });
   }
 
-  /** @param isRepeatable whether a second attempt is harmless after one that may have taken effect */
+  /**
+   * Repeats an attempt until it succeeds, fails for good, or the call is over.
+   * @param isRepeatable whether a second attempt is harmless after one that may have taken effect
+   */
   async #retry<Result>(progress: Progress, isRepeatable: boolean, attempt: () => Promise<Result>): Promise<Result> {
     while (!progress.isOver) {
       const reason = this.#options.stopReason();

@@ -40,7 +40,7 @@ interface DeployedFiles {
 }
 
 export class BoardMachine implements StateMachine<Applied> {
-  /** A file with a previous machine starts as that one. */
+  /** The machine that applies commands now. A file with a previous machine starts as that one. */
   running: WasmProgram;
   /** The index of the switch, if this process has applied it; otherwise 0. */
   switchIndex = 0;
@@ -72,7 +72,9 @@ export class BoardMachine implements StateMachine<Applied> {
     return { name: nameOf(this.running), next: this.next && nameOf(this.next) };
   }
 
-  /** Makes a deployed file the next machine. Without one, that is left to the given file. */
+  /**
+   * Makes a deployed file the next machine. With undefined, only the file that the member was started with can be next.
+   */
   prepare(next: WasmProgram | undefined): void {
     this.#prepared = next;
   }

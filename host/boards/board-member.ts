@@ -68,7 +68,7 @@ import { RemovalProbe } from "./removal-probe.js";
 /** The options of `startBoardMember`. */
 export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
   readonly id: NodeId;
-  /** The boards' cluster id. Default 1, as theirs. */
+  /** The boards' cluster id. The default is 1, as on the boards. */
   readonly cluster?: bigint;
   /** "host:port" of this member's UDP socket. */
   readonly listen: string;
@@ -81,9 +81,9 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   readonly join?: string;
   /** The file of the cluster's key for datagrams. Deployments need it. */
   readonly keyFile?: string;
-  /** The boards' election timeout in ms. Default 1000, as theirs. */
+  /** The boards' election timeout in ms. The default is 1000, as on the boards. */
   readonly electionTimeout?: number;
-  /** The state has changed, up to this index. */
+  /** Is called when the state has changed, with the index up to which it has. */
   readonly onChange?: (index: number) => void;
   /** Receives the notices of the transport, the node and the member. Without it, a problem becomes a process warning. */
   onNotice?(notice: (Notice | NodeNotice | MemberNotice) & { readonly peer?: NodeId }): void;
@@ -135,7 +135,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   readonly #duties: MachineDuties;
   readonly #deployment: Deployment | undefined;
   readonly #deployParts: Omit<DeployParts, "deployment">;
-  /** The calls that `commands` and `queries` have last been given. */
+  /** The calls for which `commands` and `queries` have functions at present. */
   #offered: readonly Call[];
   #isNotifying = false;
 
@@ -271,7 +271,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   /**
-   * Proposes a command of interface 1, whichever member leads.
+   * Proposes a command of an untyped machine (interface 1), whichever member leads.
    * @returns the result, as text if the command is
    * @throws {MachineTrapError} if the machine trapped
    * @throws {RaftError} whose `definite` says whether the command certainly did not take effect
@@ -282,7 +282,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   /**
-   * Queries a machine of interface 1: linearizably, or as this member has it.
+   * Queries an untyped machine (interface 1): linearizably, or on this member's own state.
    * @throws {MachineTrapError | RaftError}
    * @example await member.query("", { consistency: "local" });
    */

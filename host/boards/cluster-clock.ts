@@ -10,15 +10,15 @@ import type { HelloTimes } from "../transport/udp/udp-options.js";
 import type { Applied, BoardMachine } from "./board-machine.js";
 
 const MAX_SKEW_MS = 30_000;
-/** Far more than a board's members. */
+/** The most peers whose dates are kept, which is far more than a cluster of boards has. */
 const MAX_PEERS = 64;
-/** A computer's clock that shows less was never set. */
+/** The earliest plausible date. A computer's clock that shows less was never set. */
 const EARLIEST_DATE = Date.UTC(2020, 0);
 
 const ownDate = () => (Date.now() < EARLIEST_DATE ? 0 : Date.now());
 
 export class ClusterClock {
-  /** The cluster's clock and the members' dates, each less `performance.now()`. */
+  /** The cluster's clock less `performance.now()`. The members' dates are kept in the same form. */
   #offset = -performance.now();
   readonly #dateOffsets = new Map<NodeId, number>();
   /** Whether the clock stems from a leader. */
@@ -44,7 +44,7 @@ export class ClusterClock {
     return performance.now() + this.#offset;
   }
 
-  /** The times for a hello. */
+  /** The cluster's clock and this member's date, as its hello message shows them. */
   show(): HelloTimes {
     const followed = this.#isSet ? performance.now() + this.#offset : 0;
     return { clock: this.node.isLeader ? this.now() : followed, date: ownDate() };

@@ -20,7 +20,7 @@ export const WILDCARDS = ["0.0.0.0", "::"];
 /** The sender of a discovery, whose socket is not the member's own. No route to the member may lead there. */
 const NOBODY = 0xffffffff;
 const RESPONSE_MS = 1000;
-/** Wi-Fi does not acknowledge broadcasts, so a search repeats them. */
+/** The ms between two broadcasts of a search. Wi-Fi does not acknowledge broadcasts, so they are repeated. */
 const SEARCH_INTERVAL_MS = 250;
 const SEARCH_ROUNDS = 20;
 

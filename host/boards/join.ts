@@ -15,7 +15,7 @@ import { discover, WILDCARDS } from "./discovery.js";
 
 /** The wait for a response, and the pause after a refusal, in ms. */
 const ATTEMPT_MS = 1000;
-/** A problem gives a notice when so many attempts in a row have had it. */
+/** The number of attempts in a row that must have the same problem before a notice reports it. */
 const REPORT_AFTER = 4;
 
 export interface JoinOptions {
@@ -43,7 +43,10 @@ export async function joinAsLearner(options: JoinOptions): Promise<void> {
   }
 }
 
-/** @returns the problem; undefined if the leader has taken the request */
+/**
+ * Asks once to be added, by way of the member at this address.
+ * @returns the problem; undefined if the leader has taken the request
+ */
 async function attempt(contact: string, { rpc, transport }: JoinOptions): Promise<string | undefined> {
   const found = await discover(contact, transport.cluster);
   if (found === undefined) return `no member answers at ${contact}: check the address, and the cluster's id`;

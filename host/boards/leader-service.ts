@@ -17,7 +17,6 @@ import {
   RpcStatus,
 } from "../transport/udp/rpc-format.js";
 
-/** HOST:PORT. */
 const ADDRESS = /^[^\s,]+:\d{1,5}$/;
 
 export interface LeaderServiceOptions {
@@ -36,7 +35,7 @@ interface Lane {
 
 export class LeaderService {
   readonly #options: LeaderServiceOptions;
-  /** By requester and lane. Only members have one, so there are few. */
+  /** The latest request of each requester's lane, with its response. Only members have lanes, so there are few. */
   readonly #lanes = new Map<string, Lane>();
   #term = 0;
 

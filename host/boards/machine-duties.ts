@@ -57,7 +57,7 @@ export class MachineDuties {
     return node.propose(machine.running.isTyped ? stamped(entry, clock.now()) : entry).finally(() => this.#proposals--);
   }
 
-  /** To be called after each change of the machine or the leader. */
+  /** Looks for work that has become due. Call it after each change of the machine or the leader. */
   wake(): void {
     this.#options.clock.advance();
     // Not at once: the node may be in the middle of a step.
@@ -76,7 +76,10 @@ export class MachineDuties {
     return true;
   }
 
-  /** A later file lacks the code for the entries before the switch, so they must not be replayed. */
+  /**
+   * Takes a snapshot if the switch to a new machine needs one. A later file lacks the code for the entries before the
+   * switch, so they must not be replayed.
+   */
   async snapshotAfterSwitch(): Promise<void> {
     if (this.#needsSnapshot()) await this.#options.node.snapshot();
   }
@@ -154,7 +157,7 @@ export class MachineDuties {
     await node.propose(entry);
   }
 
-  /** Proposes a switch that is valid at no index. */
+  /** Pads the log with an entry that does nothing: a switch that is valid at no index. */
   async #pad(): Promise<void> {
     const { machine, node } = this.#options;
     await node.propose(switchEntry(Number.MAX_SAFE_INTEGER, machine.running.sha256));

@@ -37,7 +37,7 @@ export interface BoardParts {
   readonly storage: Pick<WalStorage, "stats">;
   readonly directory: string;
   digest(): string;
-  /** Why the member takes no more calls, if it does not. */
+  /** Why the member takes no more calls; undefined while it takes them. */
   stopReason(): string | undefined;
   notice(notice: { readonly kind: string; readonly message: string }): void;
 }

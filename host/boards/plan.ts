@@ -1,4 +1,4 @@
 import { MICRO_CAPACITY } from "../core/plan.js";
 
-/** The plan of boards, but for the times and for the entries kept before a snapshot. */
+/** The capacities with which boards are built. Only their times and `keepEntries` may differ from these. */
 export const BOARD_CAPACITY = { ...MICRO_CAPACITY, addressBytes: 64 };

@@ -15,7 +15,10 @@ import type { NodeId } from "../traits/transport.js";
 import type { RpcClient } from "../transport/udp/rpc-client.js";
 import { RpcKind } from "../transport/udp/rpc-format.js";
 
-/** A sign has lasted after this many responses in a row, and as many election timeouts. A member would have got 30 heartbeats. */
+/**
+ * A sign of removal counts after this many responses in a row, and as many election timeouts. A member would have got
+ * 30 heartbeats by then.
+ */
 const CONFIRMATIONS = 3;
 
 export interface RemovalProbeOptions {
@@ -36,7 +39,10 @@ export class RemovalProbe {
     this.#signs.clear();
   }
 
-  /** @returns undefined unless the peer's responses show a removal */
+  /**
+   * Asks a board whether this member was removed.
+   * @returns undefined unless the peer's responses show a removal
+   */
   async listingAt(peer: NodeId): Promise<Listing | undefined> {
     const { electionTimeout, node, now } = this.options;
     const term = await this.#termOfSign(peer);

@@ -19,12 +19,15 @@ import { type RpcResponse, RpcStatus } from "../transport/udp/rpc-format.js";
 
 interface Request {
   readonly to: NodeId;
-  /** The length of the payload, and its limit. */
+  /** The length of the request's payload. */
   readonly bytes: number;
   readonly maxBytes: number;
 }
 
-/** @throws {RaftError} unless the leader has carried the request out */
+/**
+ * The board's response to a request that it has carried out.
+ * @throws {RaftError} unless the leader has carried the request out
+ */
 export function responseOf(outcome: Awaited<ReturnType<RpcClient["request"]>>, request: Request): RpcResponse {
   if (outcome.kind === "busy" || outcome.sent === 0) throw new BusyError();
   if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${request.to}, a board, gave no answer in time`);

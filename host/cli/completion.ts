@@ -27,7 +27,10 @@ Put the line for your shell into its start-up file:
   source <(metalraft completion zsh)       ~/.zshrc, after compinit
   metalraft completion fish | source       ~/.config/fish/config.fish`;
 
-/** @param programFor loads the program with the flags of the command that the words call */
+/**
+ * The command `metalraft completion`.
+ * @param programFor loads the program with the flags of the command that the words call
+ */
 export function completionCommand(programFor: (words: readonly string[]) => Promise<Command>): Command {
   return new Command("completion")
     .addArgument(new Argument("<shell>", "the shell").choices(Object.keys(SCRIPTS)))
@@ -41,7 +44,7 @@ export function completionCommand(programFor: (words: readonly string[]) => Prom
     });
 }
 
-/** The words that begin with `start` and may follow `before`. None leaves the shell to complete the name of a file. */
+/** The words that begin with `start` and may follow `before`. With an empty list, the shell completes a file's name. */
 function candidates(program: Command, before: readonly string[], start: string): string[] {
   let command = program;
   const options = [];

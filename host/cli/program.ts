@@ -54,13 +54,15 @@ function settled(command: Command, name: string): Command {
     });
 }
 
-/** For a command that takes texts, an unknown option may be meant as one of them. */
+/**
+ * Adds a hint to the error for an unknown option, if the command takes arguments and the option may be meant as one.
+ */
 function withHint({ registeredArguments }: Command, message: string): string {
   if (registeredArguments.length === 0) return message;
   return message.replace(/^error: unknown option '.*'$/m, "$&. If it is not meant as one, write -- before it");
 }
 
-/** `help user add` is `user add --help`: the parser's own help command knows only one level. */
+/** Rewrites `help user add` as `user add --help`, because the parser's own help command knows only one level. */
 function withNestedHelp(args: readonly string[]): string[] {
   return args[0] === "help" && args.length > 2 ? [...args.slice(1), "--help"] : [...args];
 }

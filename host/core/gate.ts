@@ -32,7 +32,7 @@ export function checkGate(module: ModuleInspection): string[] {
   ];
 }
 
-/** Every call must have one target that the compiler knows. */
+/** The violations of the rule that every call has one target, which the compiler knows. */
 function dispatchViolations(module: ModuleInspection): string[] {
   const violations: string[] = [];
   if (module.indirectCalls > 0) violations.push(`${module.indirectCalls} call_indirect: calls must be direct`);
@@ -45,7 +45,10 @@ function dispatchViolations(module: ModuleInspection): string[] {
   return violations;
 }
 
-/** All state is in the arenas, the host decides on their size, and every machine computes the same. */
+/**
+ * The violations of the rules that all state is in the arenas, the host decides on their size, and every computer gets
+ * the same results.
+ */
 function stateViolations(module: ModuleInspection): string[] {
   const violations: string[] = [];
   if (module.memoryGrow > 0) violations.push(`${module.memoryGrow} memory.grow: the core must not allocate`);
@@ -60,7 +63,7 @@ function stateViolations(module: ModuleInspection): string[] {
   return violations;
 }
 
-/** Only the traits' functions cross the boundary, and nothing of a runtime. */
+/** The imports that are not functions of a trait, and the exports of a language's runtime. */
 function boundaryViolations(module: ModuleInspection): string[] {
   const foreign = module.imports.filter((other) => !TRAIT_MODULES.has(other.module) || other.kind !== "function");
   const runtime = module.exports.filter(({ name }) => name.startsWith("__") && !LAYOUT_EXPORTS.has(name));
@@ -72,7 +75,7 @@ function boundaryViolations(module: ModuleInspection): string[] {
   ];
 }
 
-/** A host must know where it may begin to use memory. */
+/** The faults of `__data_end` and `__heap_base`, which tell a host where it may begin to use memory. */
 function layoutViolations(module: ModuleInspection): string[] {
   const violations: string[] = [];
   if (module.dataEnd === undefined) violations.push("__data_end is not exported as a constant i32");
@@ -83,7 +86,7 @@ function layoutViolations(module: ModuleInspection): string[] {
   return violations;
 }
 
-/** Boards keep the module in flash, and what their interpreter makes of it in RAM. */
+/** Checks the module's size. Boards keep the module in flash, and their interpreter's form of it in RAM. */
 function sizeViolations({ bytes }: ModuleInspection): string[] {
   return bytes > SIZE_LIMIT ? [`${bytes} bytes: the limit is ${SIZE_LIMIT}`] : [];
 }

@@ -24,7 +24,7 @@ export interface ModuleExport {
 export interface FunctionSize {
   /** Index among all functions; imported ones come first. */
   readonly index: number;
-  /** From the name section, otherwise the name of an export; undefined if there is neither. */
+  /** The function's name from the name section, or else from an export; undefined if there is neither. */
   readonly name: string | undefined;
   /** Size of its body in bytes. */
   readonly bytes: number;
@@ -72,7 +72,7 @@ interface Limits {
 
 interface Global {
   readonly mutable: boolean;
-  /** Its value if it is an immutable i32 with a constant value. */
+  /** The global's value, if it is an immutable i32 with a constant initializer. */
   readonly constant: number | undefined;
 }
 
@@ -103,7 +103,7 @@ function readLimits(reader: WasmReader): Limits {
   return { initial: reader.u32(), maximum: (flags & HAS_MAXIMUM) === 0 ? undefined : reader.u32() };
 }
 
-/** The type of a table: of its elements, and how many. */
+/** Reads past the type of a table: its kind of elements, and its limits. */
 function readTable(reader: WasmReader): void {
   reader.u8();
   readLimits(reader);

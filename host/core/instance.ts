@@ -73,9 +73,9 @@ export class CoreInstance {
   declare readonly exports: CoreExports;
   /** Views of the whole memory, replaced when it grows. */
   declare bytes: Uint8Array;
-  /** Signed, so that a loop that copies words works with small integers. */
+  /** The memory as 32-bit words. They are signed, so that a loop that copies them works with small integers. */
   declare words: Int32Array;
-  /** For copies of what the core aligns to 8 bytes. */
+  /** The memory as 64-bit words, for copying data that the core aligns to 8 bytes. */
   declare longs: BigInt64Array;
   view: DataView;
   /** Receives the effects of the running flush. */

@@ -234,7 +234,7 @@ export class CoreNode {
     );
   }
 
-  /** How many entries before this node's next own snapshot stay in storage; at first, the plan says it. */
+  /** Sets how many entries before this node's next own snapshot stay in storage. The plan has the initial value. */
   keepEntries(count: number): void {
     this.instance.words[(this.handle + PLAN + PlanLayout.keepEntries) >>> 2] = count;
   }
@@ -382,7 +382,7 @@ export class CoreNode {
     return this.instance.bytes.slice(this.handle, this.handle + this.size);
   }
 
-  /** Since when the core waits for its leader, in ms: since it last heard from it, started, or woke. */
+  /** The time in ms since which the core has waited for its leader: when it last heard from it, started, or woke. */
   #electionClock(): number {
     return this.instance.u64(this.handle + Layout.lastHeard);
   }

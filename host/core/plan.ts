@@ -38,7 +38,7 @@ export interface Plan extends Capacity {
   readonly incarnation?: number;
 }
 
-/** For a server: a window of 8 MiB, messages of up to 1 MiB. */
+/** The capacities of a server: a window of 8 MiB, and messages of up to 1 MiB. */
 export const SERVER_CAPACITY: Capacity = {
   nodes: 9,
   windowEntries: 65536,
@@ -56,7 +56,7 @@ export const SERVER_CAPACITY: Capacity = {
   quiesceRounds: 0,
 };
 
-/** For a microcontroller: five nodes, a window of 8 KiB, messages that fit a datagram. */
+/** The capacities of a microcontroller: five nodes, a window of 8 KiB, and messages that fit a datagram. */
 export const MICRO_CAPACITY: Capacity = {
   nodes: 5,
   windowEntries: 64,

@@ -32,7 +32,10 @@ const OP = {
 
 type Range = readonly [first: number, last: number];
 
-/** No immediate: unreachable, nop, else, return, drop, select, comparisons, arithmetic, conversions, sign extension. */
+/**
+ * The opcodes without an immediate: unreachable, nop, else, return, drop, select, comparisons, arithmetic, conversions
+ * and sign extension.
+ */
 const PLAIN: readonly Range[] = [
   [0x00, 0x01],
   [0x05, 0x05],
@@ -40,7 +43,7 @@ const PLAIN: readonly Range[] = [
   [0x1a, 0x1b],
   [0x45, 0xc4],
 ];
-/** One index: br, br_if, call, and the accesses to locals and globals. */
+/** The opcodes with one index: br, br_if, call, and the accesses to locals and globals. */
 const INDEXED: readonly Range[] = [
   [0x0c, 0x0d],
   [0x10, 0x10],

@@ -12,7 +12,7 @@ export function high(value: number): number {
   return value < HIGH_WORD ? 0 : (value / HIGH_WORD) | 0;
 }
 
-/** The number of two words. */
+/** Joins a low and a high word of 32 bits into one number. */
 export function join(lowWord: number, highWord: number): number {
   return highWord === 0 && lowWord >= 0 ? lowWord : (highWord >>> 0) * HIGH_WORD + (lowWord >>> 0);
 }

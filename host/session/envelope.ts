@@ -132,7 +132,9 @@ function readBody(reader: FieldReader): Envelope {
   }
 }
 
-/** ASCII; other bytes become characters that a key must not contain. */
+/**
+ * Reads an idempotency key after its u8 length. Bytes beyond ASCII become characters that a valid key cannot contain.
+ */
 export function readKey(reader: FieldReader): string {
   return Reflect.apply(String.fromCharCode, undefined, reader.view(reader.u8()));
 }

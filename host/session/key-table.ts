@@ -17,11 +17,13 @@ const FINGERPRINT_BYTES = 16;
 
 interface Keyed {
   readonly key: string;
-  /** Log time of the application. */
+  /** The log time at which the key's command was applied. */
   readonly time: number;
-  /** A character for each byte: an array would take several times the memory. */
+  /**
+   * The start of the command's SHA-256, with a character for each byte. An array would take several times the memory.
+   */
   readonly fingerprint: string;
-  /** Encoded; null if it was not kept. */
+  /** The encoded response; null if it was not kept. */
   readonly response: Uint8Array | null;
   /** The key that was applied after this one. */
   next: Keyed | undefined;
@@ -129,7 +131,7 @@ export class KeyTable {
     this.#newest = keyed;
   }
 
-  /** Removes the oldest. */
+  /** Removes a key, which must be the oldest. */
   #forget(keyed: Keyed): void {
     const { key, next } = keyed;
     this.#bytes -= lengthOf(keyed);
@@ -143,7 +145,10 @@ function lengthOf({ key, response }: Keyed): number {
   return key.length + (response?.length ?? 0);
 }
 
-/** A forgotten key keeps its link, so the table may change meanwhile. */
+/**
+ * Encodes `count` keys in frames, from the oldest on. A forgotten key keeps its link, so the table may change
+ * meanwhile.
+ */
 function* framesOf(oldest: Keyed | undefined, count: number): Generator<Uint8Array> {
   for (let keyed = oldest, left = count; left > 0; ) {
     const [head, body, before] = [new FieldWriter(4), new FieldWriter(), left];

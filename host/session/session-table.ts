@@ -19,7 +19,7 @@ interface Session {
   /** Encoded responses from `lowest` on, by sequence number, in the order of application; null if a response was not
    * kept. */
   responses: Map<number, Uint8Array | null>;
-  /** At most the value that `lowest` had when that map was made. */
+  /** At most the value that `lowest` had when the map `responses` was created. */
   renewedAt: number;
   /** Bytes of the stored responses; at most `maxSessionBytes`. */
   bytes: number;
@@ -27,16 +27,16 @@ interface Session {
 
 /** The decision on a command of a session. */
 export type Admission =
-  /** It was applied before: its response. */
+  /** The command was applied before, with this response. */
   | { readonly kind: "answered"; readonly response: Uint8Array }
-  /** It must be applied now, and its encoded response passed to this function, or null if it has none. */
+  /** The command must be applied now. `keep` takes its encoded response, or null if it has none. */
   | { readonly kind: "new"; readonly keep: (response: Uint8Array | null) => void }
   | Refused;
 
 export class SessionTable {
   readonly #limits: SessionLimits;
   readonly #sessions = new Map<number, Session>();
-  /** If set, it is the last in the map already. */
+  /** The session that was used last, if known. It is the last in the map already, and need not be moved. */
   #lastUsed: Session | undefined;
   /** The bytes of the responses that were kept since `dropResponses` counted them all. */
   #uncountedBytes = 0;
@@ -167,8 +167,9 @@ export class SessionTable {
 }
 
 /**
- * A map that only gains and loses keys links each of its outgrown tables to the next, and so keeps acknowledged responses alive until a
- * full garbage collection. A new map takes its place whenever the sequence numbers have moved on by half of its size.
+ * Discards a session's responses below `lowest`. A map that only gains and loses keys links each of its outgrown tables
+ * to the next, and so keeps acknowledged responses alive until a full garbage collection. So a new map takes its place
+ * whenever the sequence numbers have moved on by half of its size.
  */
 function acknowledge(session: Session, lowest: number): void {
   const { responses } = session;
@@ -216,7 +217,7 @@ function readInto(session: Session, reader: FieldReader): void {
   session.bytes += response?.length ?? 0;
 }
 
-/** Reads whether a response was stored, and the response. */
+/** Writes whether a response was kept, and then the response. */
 export function writeResponse(writer: FieldWriter, response: Uint8Array | null): void {
   writer.u8(response === null ? 0 : 1);
   if (response !== null) writer.value(response);

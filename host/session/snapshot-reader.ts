@@ -61,7 +61,7 @@ export class SessionSnapshotReader implements SnapshotSink {
   }
 }
 
-/** For a machine that accepts only a whole snapshot. */
+/** A sink that collects all pieces, for a machine that accepts only a whole snapshot. */
 export class WholeSnapshot implements SnapshotSink {
   readonly #pieces: Uint8Array[] = [];
 

@@ -18,7 +18,7 @@ export function sessionStandIns(log: SurvivingLog): Map<number, Uint8Array> {
   return standIns;
 }
 
-/** Undefined for any other command. */
+/** Decodes a command's envelope; undefined if it has none, or a malformed one. */
 export function envelopeIn(command: Uint8Array): Envelope | undefined {
   try {
     return isEnvelope(command) ? decodeEnvelope(command) : undefined;

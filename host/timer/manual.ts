@@ -59,7 +59,7 @@ export class ManualTimers implements Timers {
     this.#fired = fired;
   }
 
-  /** Has no effect before `start` and after `stop`. */
+  /** Arms the timer of `kind`. It has no effect before `start` and after `stop`. */
   arm(kind: number, delay: number, jitter: number): void {
     if (this.#fired === undefined) return;
     const deadline = this.#now + delay + Math.floor(this.#random() * (jitter + 1));

@@ -60,7 +60,7 @@ export class RealTimers implements Timers {
     this.#fired = fired;
   }
 
-  /** Has no effect before `start` and after `stop`. */
+  /** Arms the timer of `kind`. It has no effect before `start` and after `stop`. */
   arm(kind: number, delay: number, jitter: number): void {
     if (this.#fired === undefined) return;
     const slot = this.#slot(kind);

@@ -103,7 +103,10 @@ const BUILD_STEPS = [
   },
 ];
 
-/** The explorer's page. Only what shows it needs it, so it is no part of the build. @type {BuildStep} */
+/**
+ * The step that builds the explorer's page. Only the commands that show the page run it.
+ * @type {BuildStep}
+ */
 const EXPLORER_STEP = {
   name: "explorer",
   title: "making the explorer's page (vite)",

@@ -8,6 +8,7 @@ import { writeNotices } from "./package/notices.mjs";
 import { ROOT } from "./process.mjs";
 
 /**
+ * Imports a package, and lists the names that it exports.
  * @param {string} specifier
  * @returns {Promise<string[]>} Its exports, whichever kind of module it is.
  */

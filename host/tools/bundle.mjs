@@ -15,8 +15,8 @@ const DIRECTORY = join(ROOT, "build/program");
 const ENTRY = "main.js";
 
 /**
- * Modules find the core, the page and other programs from where they are themselves. In the bundle, each still has the
- * URL of its file in dist/.
+ * An esbuild plugin that gives each bundled module the URL of its file in dist/. Modules find the core, the page and
+ * other programs relative to that URL.
  * @type {import("esbuild").Plugin}
  */
 const urlsOfModules = {
@@ -34,7 +34,10 @@ const urlsOfModules = {
   },
 };
 
-/** The packages that are part of this one have files of their own, which dist/ uses, too. @type {import("esbuild").Plugin} */
+/**
+ * An esbuild plugin that leaves the `#included/` packages outside the bundle, in the files that dist/ uses too.
+ * @type {import("esbuild").Plugin}
+ */
 const included = {
   name: "included packages",
   setup({ onResolve }) {
@@ -50,7 +53,8 @@ const included = {
 const REQUIRED = /^node:(crypto|http|https)$/;
 
 /**
- * These are loaded by require(), which takes less time. An import of node:http loads all that it may ever need, such as fetch() and HTTP/2.
+ * An esbuild plugin that loads the modules in `REQUIRED` with require(), which takes less time. An import of node:http
+ * loads all that it may ever need, such as fetch() and HTTP/2.
  * @type {import("esbuild").Plugin}
  */
 const required = {

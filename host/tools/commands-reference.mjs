@@ -24,6 +24,7 @@ const block = (/** @type {string} */ text) => `\`\`\`text\n${text.trimEnd()}\n\`
 const lineOf = (command, option) => `${option.flags.padEnd(24)}  ${command.createHelp().optionDescription(option)}`;
 
 /**
+ * Formats a command for the reference.
  * @param {Command} command
  * @param {string} name
  * @param {readonly string[]} connectionFlags Their lines. A command that has all of them gets a link instead.
@@ -50,7 +51,7 @@ function sectionsOf(command, name, connectionFlags) {
 }
 
 /**
- * Needs the build.
+ * The text of the reference of commands. It needs a build.
  * @returns {Promise<[path: string, text: string]>}
  */
 export async function commandsReference() {

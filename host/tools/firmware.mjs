@@ -75,7 +75,7 @@ async function cargoIsThere() {
   return Number(major) > oldestMajor || (Number(major) === oldestMajor && Number(minor) >= oldestMinor);
 }
 
-/** Picolibc has no program: its compiler finds its specs, or not. */
+/** Whether the RISC-V compiler finds picolibc, which has no program that could be asked. */
 async function picolibcIsThere() {
   if (!(await responds("riscv64-unknown-elf-gcc"))) return false;
   return (
@@ -165,7 +165,8 @@ function emulated(engine) {
 }
 
 /**
- * The engine hybrid is made of two others, which run the remaining programs.
+ * An image's variant for the engine hybrid, with only these outputs. The two engines that hybrid is made of run the
+ * remaining programs.
  * @param {Image} image
  * @param {readonly string[]} outputs
  * @returns {Image}

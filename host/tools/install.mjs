@@ -25,13 +25,14 @@ import { progress, ROOT, runNode, runNpm } from "./process.mjs";
  * @property {readonly string[]} [libc]
  */
 
-/** npm writes it when the installation is complete. */
+/** npm's list of the installed packages, which it writes when an installation is complete. */
 const RECORD = "node_modules/.package-lock.json";
 const SELF = fileURLToPath(import.meta.url);
-/** Says to the scripts that npm runs that they were called from here. */
+/** The variable that tells npm's scripts that this file has started npm. */
 export const INSTALLING = "METALRAFT_INSTALLING";
 
 /**
+ * Reads a lock file of npm.
  * @param {string} file Relative to the root.
  * @returns {Map<string, LockedPackage> | undefined} The packages by directory, or undefined when there is no such file.
  */

@@ -22,10 +22,10 @@ import { progress, run } from "./process.mjs";
  * @property {string} text
  */
 
-/** How often apt is tried while somebody else holds its lock, and how long it waits each time, in seconds. */
+/** How long apt waits for a lock that another process holds, in seconds. */
 const APT_LOCK_WAIT = 300;
 
-/** Programs that cargo's own installer puts where no path leads. */
+/** The PATH with the directory of cargo's own installer, which is often missing from it. */
 const SEARCH = `${process.env["PATH"] ?? ""}${delimiter}${join(homedir(), ".cargo", "bin")}`;
 
 /**
@@ -63,7 +63,10 @@ export async function lackingOf(tools) {
 
 let isInstallingAllowed = true;
 
-/** @param {boolean} isAllowed Whether missing programs are installed from now on, or only named. */
+/**
+ * Sets whether missing programs are installed from now on, or only named.
+ * @param {boolean} isAllowed
+ */
 export function allowInstalling(isAllowed) {
   isInstallingAllowed = isAllowed;
 }

@@ -55,7 +55,10 @@ function endWithNpm() {
   }, NPM_CHECK_INTERVAL).unref();
 }
 
-/** @param {readonly string[]} args Arguments of the metalraft command, which from here on is this process. */
+/**
+ * Builds, and then runs the metalraft command in this process.
+ * @param {readonly string[]} args
+ */
 async function becomeCli(args) {
   const { buildOrThrow } = await import("./build.mjs");
   await buildOrThrow();

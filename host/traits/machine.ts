@@ -63,7 +63,7 @@ export interface AppliesInSteps<Result> {
   /** Whether something is left to do for the latest command. The result of `apply` for it is ignored then. */
   readonly isBusy: boolean;
   /**
-   * Does some of it, for a fraction of a millisecond.
+   * Continues the latest command for a fraction of a millisecond.
    * @returns the command's result once it is complete
    */
   proceed(): Result | undefined;
@@ -76,13 +76,16 @@ export interface AppliesInSteps<Result> {
 export interface QueuesWork extends RestoresInPieces {
   /** While the queue is full: a promise that resolves when it has room. The node takes no further entries until then. */
   readonly backlog: Promise<void> | undefined;
-  /** In place of {@link StateMachine.snapshot}. The node reads it to its end or calls `return`, even before the first piece. */
+  /**
+   * Takes a snapshot as a stream, in place of {@link StateMachine.snapshot}. The node reads it to its end or calls
+   * `return`, even before the first piece.
+   */
   snapshotStream(): AsyncIterableIterator<Uint8Array>;
 }
 
 /** Takes a snapshot in pieces of any size, in order. */
 export interface SnapshotSink {
-  /** The bytes are valid only during the call. An exception stops the node. */
+  /** Takes the next piece, whose bytes are valid only during the call. An exception stops the node. */
   write(piece: Uint8Array): void;
   /** All pieces have been written: from now on this is the state. If it throws, nothing has changed, and the node
    * stops. */

@@ -22,7 +22,10 @@ export interface Span extends IndexRange {
   readonly isLost?: boolean;
 }
 
-/** The first entry of a term in some log, and its link to the entry before it. That holds in every log with this entry, for good. */
+/**
+ * The first entry of a term in some log, and its link to the entry before it. The link is the same in every log that
+ * has this entry.
+ */
 export type TermStart = Pick<Span, "first" | "term" | "parent" | "followsSnapshot">;
 
 /** The contents of a new log, apart from its entries. */
@@ -35,14 +38,15 @@ export interface LogBase {
 
 /** A record of entries whose checksum is wrong and whose header is plausible. */
 export interface CorruptRecord {
-  /** The index of its first entry. */
+  /** The index of the record's first entry. */
   readonly first: number;
-  /** The length of its entries in bytes. */
+  /** The length of the record's entries in bytes. */
   readonly length: number;
-  /** The bytes of its entries as they are, well-formed or not. */
+  /** The bytes of the record's entries as they are, well-formed or not. */
   readAll(): Uint8Array;
   /**
-   * Its entries with one bit corrected, if that gives the record its checksum. Other damage may pass for such a flip, so they are unverified.
+   * The record's entries with one bit corrected, if that gives the record its checksum. Other damage may pass for such
+   * a flip, so the entries are unverified.
    * @returns undefined if no bit does
    */
   withBitCorrected(): Uint8Array | undefined;
@@ -74,15 +78,24 @@ export interface LogScan {
   readonly confirmed?: number;
   /** The last entry of the log before the damage. Without a term, the index is an upper bound. */
   readonly head: Pick<EntryPosition, "index"> & { readonly term: number | undefined };
-  /** In the order of writing. The damage may hide a truncation, so they need not belong to one log. */
+  /**
+   * The runs of entries that were found, in the order of writing. The damage may hide a truncation, so they need not
+   * belong to one log.
+   */
   readonly spans: readonly Span[];
-  /** From a record apart from the entries, which may be lost or replaced by now. */
+  /**
+   * The first entries of terms, from a record that is kept apart from the entries. Those entries may be lost or
+   * replaced by now.
+   */
   readonly termStarts?: readonly TermStart[];
-  /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
+  /** The configuration entries in `spans`, in the order of writing; `bytes` is the payload. */
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
   /** The configuration entry that was written last, from a record apart from the entries; index 0 if there was none. Undefined if it is unknown. */
   readonly lastConfiguration?: EntryPosition | undefined;
-  /** The corrupt records. The name is that of release 0.2.0, which a storage of its own may implement. */
+  /**
+   * The records whose checksum is wrong. The field keeps its name from release 0.2.0, because users' storages may
+   * implement it.
+   */
   readonly suspects: readonly CorruptRecord[];
   /** The corrupt record that ends the log, while it makes `head` an upper bound. Release 0.1.0 kept no other record of the end. */
   readonly lastRecord?: LastRecord | undefined;
@@ -99,7 +112,7 @@ export interface LogScan {
 
 /** A damaged log that is locked but not open. */
 export interface Salvage {
-  /** How to go on without lost entries, if not with `metalraft recover`. */
+  /** A hint that tells the operator how to go on without lost entries, in place of `metalraft recover`. */
   readonly lossHint?: string;
   /**
    * Scans all files, and changes nothing. The name is that of release 0.2.0.
@@ -139,11 +152,11 @@ export interface LogRepair {
    */
   scrub(bytes: number): Promise<boolean>;
   /**
-   * Only for a log that many nodes share. Its owner paces the scrubbing of them all, so an idle node needs no timer.
+   * Hands the pacing of scrubs to the owner of a log that many nodes share, so that an idle node needs no timer.
    * @param scrub verifies the next chunk of the node's snapshots, and resolves with whether a pass is complete
    */
   paceScrubbing?(scrub: () => Promise<boolean>): void;
-  /** Provides copies of lost entries. They stay in memory until the log is rewritten. */
+  /** Gives the log copies of entries that it has lost. They stay in memory until the log is rewritten. */
   patch(first: number, entries: Uint8Array): void;
   /** Copies the log into new files. Rejects, and the log goes on, if an entry is lost or the disk is full. */
   rewrite(): Promise<void>;

@@ -28,7 +28,9 @@ export interface Recovered {
    * Throws a {@link StorageError} if the disk fails meanwhile. A node may iterate twice, so it copies the entries of a
    * generator into memory, unless there is `entriesFrom`. */
   readonly entries: Iterable<EntryRun>;
-  /** The same from an index on that is in the log. Without this method, more of the log is read than is needed. */
+  /**
+   * Like `entries`, but from an index that is in the log. Without this method, more of the log is read than is needed.
+   */
   readonly entriesFrom?: (index: number) => Iterable<EntryRun>;
   /** Index of the last entry; 0 when the log is empty. */
   readonly lastIndex: number;
@@ -101,8 +103,10 @@ export interface OwnerNote {
  * know no more to find where entries begin.
  */
 export interface Storage {
-  /** To be used while the storage is open. Without it, nobody notices when a node gets the log of another one, or other first members
-   * than at its first start. */
+  /**
+   * The note of which node owns the log, for use while the storage is open. Without it, nobody notices when a node gets
+   * the log of another one, or other first members than at its first start.
+   */
   readonly owner?: OwnerNote | undefined;
   /** Lets a node repair damage from its peers. */
   readonly repair?: LogRepair | undefined;

@@ -23,11 +23,16 @@ export interface TransportEvents {
  * durable, and only then passes it to `send`.
  */
 export interface Transport {
-  /** The node and cluster that it speaks for, if it knows: a node refuses a transport of another one. */
+  /**
+   * The id of the node that the transport speaks for, if it knows. A node refuses the transport of another node or
+   * cluster.
+   */
   readonly id?: NodeId;
   readonly cluster?: bigint;
-  /** The longest message that it carries, in bytes, if there is a limit: a node with peers refuses commands that would
-   * need longer ones. It may change. */
+  /**
+   * The longest message that the transport carries, in bytes, if there is a limit. It may change. A node with peers
+   * refuses commands that would need longer messages.
+   */
   readonly maxMessageBytes?: number;
   /** While this is a promise, no command may enter the log. A proposal waits for it once, and is refused as busy if there is another. */
   readonly commandHold?: Promise<void> | undefined;

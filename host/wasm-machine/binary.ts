@@ -136,7 +136,7 @@ export interface Instruction {
 export interface Body {
   /** The type of each local, without the parameters. */
   readonly locals: readonly number[];
-  /** With the closing `end`. */
+  /** The function's instructions, with the closing `end`. */
   readonly code: readonly Instruction[];
 }
 
@@ -156,7 +156,7 @@ export interface ParsedModule {
   readonly sections: readonly RawSection[];
   readonly types: readonly Signature[];
   readonly functions: readonly (Body & { readonly type: number })[];
-  /** The value of a float is its bits. */
+  /** The module's globals. The `value` of a float is its bits. */
   readonly globals: readonly { readonly type: number; readonly isMutable: boolean; readonly value: bigint }[];
   readonly exports: readonly { readonly name: string; readonly kind: number; readonly index: number }[];
 }
@@ -195,7 +195,7 @@ export class Reader {
     return Number(this.integer(false));
   }
 
-  /** Bytes after their length. */
+  /** Reads a length, and that many bytes. */
   sized(): Uint8Array {
     const length = this.unsigned();
     this.at += length;
@@ -270,7 +270,10 @@ function readGlobal(reader: Reader): ParsedModule["globals"][number] {
   return { type, isMutable, value };
 }
 
-/** @throws {MachineFileError} if it is no module */
+/**
+ * Splits a WebAssembly file into its sections.
+ * @throws {MachineFileError} if it is no module
+ */
 export function readSections(bytes: Uint8Array): RawSection[] {
   if (!WebAssembly.validate(bytes as Uint8Array<ArrayBuffer>))
     throw new MachineFileError("it is not valid WebAssembly");
@@ -280,7 +283,10 @@ export function readSections(bytes: Uint8Array): RawSection[] {
   return sections;
 }
 
-/** @throws {MachineFileError} if it is no module, or has what no machine may have */
+/**
+ * Parses a WebAssembly file.
+ * @throws {MachineFileError} if it is no module, or has what no machine may have
+ */
 export function parseModule(bytes: Uint8Array): ParsedModule {
   const sections = readSections(bytes);
   const read = <Item>(id: number, item: (reader: Reader) => Item): Item[] => {

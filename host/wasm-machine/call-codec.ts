@@ -18,7 +18,7 @@ import {
 } from "./schema.js";
 
 const SELECTOR_BYTES = 4;
-/** JSON has 64-bit integers as texts. */
+/** A 64-bit integer as JSON carries it: in a string. */
 const DECIMAL = /^-?\d{1,20}$/;
 
 /** The number that a text stands for in a field. Any other value stays as it is. */
@@ -33,7 +33,7 @@ export function argumentOf({ name }: Field, input: unknown): unknown {
   return name.split(".").reduce((object, key) => Reflect.get(object as object, key), input);
 }
 
-/** The values that a field takes, if this is none of them. */
+/** Checks a value against a field. Returns a description of the valid values, or undefined if this is one. */
 export function checkValue(field: Field, given: unknown): string | undefined {
   const { type } = field;
   const value = numberOf(field, given);
@@ -56,7 +56,10 @@ export function checkValue(field: Field, given: unknown): string | undefined {
   return `a whole number from ${min} to ${max}${SCALAR_BYTES[type] === 8 ? ", as a bigint or a text beyond 2^53" : ""}`;
 }
 
-/** @param expected the check of a field, or an object with what each field has to be */
+/**
+ * The ways in which a value differs from what is expected.
+ * @param expected the check of a field, or an object with what each field has to be
+ */
 function issuesOf(expected: unknown, value: unknown, path: readonly string[]): SchemaIssue[] {
   const issue = (wanted: string) => [{ path, message: `expected ${wanted}, got ${kindOf(value)}` }];
   if (typeof expected === "function") {
@@ -75,7 +78,10 @@ function issuesOf(expected: unknown, value: unknown, path: readonly string[]): S
   ];
 }
 
-/** @returns the offset after the value */
+/**
+ * Encodes one value at an offset.
+ * @returns the offset after the value
+ */
 function write(bytes: Buffer, at: number, type: Field["type"], value: unknown): number {
   if (!isScalar(type)) {
     const length = bytes.write(value as string, at + 1);
@@ -99,7 +105,10 @@ function read(bytes: Buffer, at: number, type: Scalar): unknown {
   return type.startsWith("i") ? bytes.readIntLE(at, SCALAR_BYTES[type]) : bytes.readUIntLE(at, SCALAR_BYTES[type]);
 }
 
-/** It is also the call's schema, with which a replica checks an input before the log. */
+/**
+ * Encodes the arguments of one typed call, and decodes its result. It is also the call's schema, with which a replica
+ * checks an input before it enters the log.
+ */
 export class CallCodec implements InputSchema {
   readonly "~standard": InputSchema["~standard"];
   readonly #selector: number;
@@ -114,7 +123,10 @@ export class CallCodec implements InputSchema {
     this.#selector = selectorOf(call);
   }
 
-  /** @throws {InputError} */
+  /**
+   * Checks and encodes the call's input.
+   * @throws {InputError}
+   */
   encode(input: unknown): Uint8Array {
     const { name, parameters } = this.call;
     void validateInput({ inputs: { [name]: this } }, name, input);

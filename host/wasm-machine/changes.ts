@@ -6,7 +6,7 @@ import { type Call, type Enum, formatCall, memberOf } from "./schema.js";
 const fieldsOf = ({ parameters, results }: Call) => [...parameters, ...results];
 const signatureOf = (call: Call) => `(${formatCall(call).replace(` ${call.name}`, "").replace(/ ->$/, "")})`;
 
-/** The members whose stored numbers get another meaning, or none. */
+/** A sentence for each member of an enum whose stored number gets another meaning, or none. */
 function movedMembers(old: Enum, next: Enum): string[] {
   return Object.entries(old.members)
     .filter(([name, value]) => next.members[name] !== value)

@@ -14,7 +14,7 @@ import { verifyMachine } from "./verify.js";
 
 export interface BuiltMachine {
   readonly bytes: Uint8Array;
-  /** Where an upgrade loses a value, or does something else than the source suggests. */
+  /** The places where an upgrade loses a value, or does something other than the source suggests. */
   readonly warnings: readonly string[];
   /** Whether the upgrade loses values, gives them another meaning, or migrates them a second time. The warnings say which. */
   readonly endangersState?: boolean;
@@ -63,7 +63,10 @@ function assemble(
   return bytes;
 }
 
-/** Both formats of one source have the same static data, so even unnamed data and addresses carry over. */
+/**
+ * The copies that take a state from format 1 to format 2. Both formats of one source have the same static data, so even
+ * unnamed data and addresses carry over.
+ */
 function copyEverything(old: Layout, next: Layout): Copy[] {
   if (Buffer.compare(old.image.subarray(0, old.dataEnd), next.image.subarray(0, next.dataEnd)) !== 0)
     throw new MachineFileError("its static data differs between the two formats");
@@ -104,7 +107,10 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
   };
 }
 
-/** Format 2 is a little larger. A source that fits only format 1 keeps the file that release 0.2.0 made of it. */
+/**
+ * Builds a source in format 2, as the successor of its file from release 0.2.0. Format 2 is a little larger, so a
+ * source that fits only format 1 keeps that file.
+ */
 async function buildOverFormat1(compiler: Compiler, exports: Exports, released: BuiltModule): Promise<BuiltMachine> {
   const previous = fileOfFormat1(released);
   try {
@@ -135,7 +141,7 @@ export async function buildMachine(source: string, previous?: MachineFile): Prom
   return { bytes: assemble(await buildFormat2(compiler, exports), exports), warnings: [] };
 }
 
-/** The file of {@link buildMachine}. */
+/** Like {@link buildMachine}, but returns only the file's bytes. */
 export async function compileMachine(source: string): Promise<Uint8Array> {
   return (await buildMachine(source)).bytes;
 }

@@ -10,13 +10,16 @@ export const ENVELOPE_BYTES = 32;
 
 export interface Session {
   readonly member: number;
-  /** Another one for each command of the member. */
+  /** The command's id, which differs for each command of the member. */
   readonly id: bigint;
   /** An index that was committed before the command was sent. */
   readonly floor: number;
 }
 
-/** Without a session, repeats are not recognized. With an empty call too, the entry runs the timer that is due. */
+/**
+ * Puts a call into an envelope. Without a session, repeats are not recognized. If the call is empty too, the entry runs
+ * the timer that is due.
+ */
 export function envelop(call: Uint8Array, session?: Session): Uint8Array {
   const entry = Buffer.allocUnsafe(ENVELOPE_BYTES + call.length).fill(0, 0, ENVELOPE_BYTES);
   entry.writeUInt32LE(MAGIC);

@@ -15,7 +15,10 @@ const SHA256_BYTES = 32;
 const COPY_BYTES = 6;
 /** The table that is no part of a machine's identity. */
 const NOTES = "notes";
-/** Its row with the identity, which shows damage to a file that can be deployed. The other rows are enums. */
+/**
+ * The row of the notes that holds the file's identity, and so shows damage to a file that can be deployed. The other
+ * rows are enums.
+ */
 const IDENTITY_ROW = /^sha256 ([0-9a-f]{64})$/;
 const BUILD = "make it with metalraft machine build";
 
@@ -28,7 +31,7 @@ export interface Copy {
 
 /** Boards read only `version` and `origin`, which must come first in the JSON. */
 interface Schema {
-  /** 1, or one above that of the previous machine. */
+  /** The machine's version: 1, or one above that of the previous machine. */
   readonly version: number;
   /** The SHA-256 of version 1; undefined in that version. */
   readonly origin?: string | undefined;
@@ -36,7 +39,7 @@ interface Schema {
   readonly migration?: number | undefined;
   /** The command of each timer. */
   readonly timers: readonly string[];
-  /** Format 1 does not name them. */
+  /** The machine's variables; undefined in format 1, which does not name them. */
   readonly variables?: readonly Variable[] | undefined;
 }
 
@@ -46,9 +49,9 @@ export interface MachineContent extends Schema {
   readonly module: Uint8Array;
   readonly memoryBytes: number;
   readonly stateBytes: number;
-  /** None in a machine of interface 1. */
+  /** The typed commands and queries. A machine of interface 1 has none. */
   readonly calls: readonly Call[];
-  /** None in a machine of interface 1, in one of release 0.3.0, and in a previous machine. */
+  /** The enums. The list is empty in a machine of interface 1, in one of release 0.3.0, and in a previous machine. */
   readonly enums: readonly Enum[];
   /** The texts of its assertions. */
   readonly texts: readonly string[];
@@ -64,7 +67,7 @@ export interface MachineFile extends MachineContent {
   readonly bytes?: Uint8Array;
 }
 
-/** @throws {MachineFileError} */
+/** Throws a {@link MachineFileError} that names the file's flaw, unless the condition holds. */
 export function expectSound(holds: boolean, flaw: string): asserts holds {
   if (!holds) throw new MachineFileError(`${flaw}: ${BUILD}, and do not change it afterwards`);
 }
@@ -75,7 +78,7 @@ function integers(width: number, values: readonly number[]): Buffer {
   return bytes;
 }
 
-/** Rows of | u32 key | text | 0 |. */
+/** Encodes texts as a table with rows of | u32 key | text | 0 |. */
 function writeTable(texts: readonly string[]): Buffer {
   if (new Set(texts.map(keyOf)).size < texts.length)
     throw new MachineFileError(
@@ -115,7 +118,10 @@ export function format1(module: Uint8Array, memoryBytes: number): MachineContent
 
 const digestOf = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest();
 
-/** The previous machine keeps its identity without all of its bytes, so only the checksum shows damage to it. */
+/**
+ * Encodes a previous machine for its successor's file. It keeps its identity without all of its bytes, so only the
+ * checksum shows damage to it.
+ */
 function embed(file: MachineFile): Buffer {
   const runnable = writeMachineFile({ ...file, previous: undefined, copies: [], enums: [], variables: undefined });
   return Buffer.concat([Buffer.from(file.sha256, "hex"), runnable]);

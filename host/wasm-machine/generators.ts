@@ -12,7 +12,10 @@ const TEXTS = ["", "a", "b", "two words", "é☃"];
 /** The highest power of 2 that each float holds. */
 const MAX_EXPONENTS = { f32: 127, f64: 1023 };
 
-/** Mostly small values, which pass a machine's assertions and meet each other. Others come from the type's whole range, or are its limits. */
+/**
+ * Draws a value for a field. Most values are small, so that they pass a machine's assertions and collide. Others come
+ * from the type's whole range, or are its limits.
+ */
 function draw(random: Random, { enum: named, type }: Field): unknown {
   const members = Object.values(named?.members ?? {});
   if (members.length > 0) return members[random.below(members.length)];

@@ -27,13 +27,15 @@ export const TIMER_BYTES = 24;
 export const MAX_INPUT_BYTES = At.OUTPUT - At.INPUT;
 export const MAX_QUERY_RESULT_BYTES = At.STATE - At.OUTPUT;
 export const MAX_ARRAY_RESULT_BYTES = 4096;
-/** METALRAFT_RESULT_BYTES of the firmware. */
+/** The longest result of a command. It equals METALRAFT_RESULT_BYTES of the firmware. */
 export const MAX_COMMAND_RESULT_BYTES = 64;
-/** The state and the members have to fit a board's snapshot of 16 KiB. */
+/**
+ * The most memory of a machine, without its heap. The state and the members have to fit a board's snapshot of 16 KiB.
+ */
 export const MAX_MEMORY_BYTES = 16384;
-/** With the heap: one page. */
+/** The most memory of a machine, with its heap: one page. */
 export const MAX_TOTAL_MEMORY_BYTES = 65536;
-/** Without the previous machine. */
+/** The longest file of a machine, not counting the previous machine in it. */
 export const MAX_FILE_BYTES = 65536;
 /** Instructions that one call may take: a fraction of an election timeout on a board. */
 export const MAX_STEPS = 250_000;

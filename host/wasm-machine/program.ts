@@ -53,7 +53,7 @@ export class MachineTrapError extends Error {
 export interface CallOutcome {
   readonly code: number;
   readonly payload: Uint8Array;
-  /** Set if the call has not returned. */
+  /** The error, if the call has trapped. */
   readonly trap?: MachineTrapError;
 }
 
@@ -75,7 +75,7 @@ function timeAt(state: Uint8Array, offset: number): number {
 export const timeOf = (state: Uint8Array) => timeAt(state, WrapperAt.TIME);
 /** The time at which a timer of a typed machine is due, or infinity. */
 export const dueOf = (state: Uint8Array, timer: number) => timeAt(state, WrapperAt.TIMERS + timer * TIMER_BYTES);
-/** The earliest of those times, with the wrapper's backoff. */
+/** The time at which a typed machine's next timer is due, with the wrapper's backoff. */
 export const nextDueOf = (state: Uint8Array) => timeAt(state, WrapperAt.DUE);
 
 /** The code of a machine. It holds no state: each call is given one, so all replicas of a process share a program. */
@@ -130,7 +130,10 @@ export class WasmProgram {
     return outcome;
   }
 
-  /** @throws {MachineTrapError} */
+  /**
+   * Runs a query on a state, and returns its result.
+   * @throws {MachineTrapError}
+   */
   query(state: Uint8Array, query: Uint8Array): Uint8Array {
     return this.resultOf(this.#call(this.#exports.query, state, query, 0, CallCode.OK, MAX_QUERY_RESULT_BYTES));
   }
@@ -147,7 +150,10 @@ export class WasmProgram {
     return this.#state.slice();
   }
 
-  /** @throws {MachineTrapError} unless the outcome is a success */
+  /**
+   * The result in a call's outcome.
+   * @throws {MachineTrapError} unless the outcome is a success
+   */
   resultOf({ code, payload, trap }: CallOutcome): Uint8Array {
     if (code === CallCode.OK) return payload;
     throw trap ?? this.errorOf(code);
@@ -191,7 +197,10 @@ export class WasmProgram {
     return { code: this.isTyped ? Math.max(0, memory.readInt32LE(At.CODE)) : CallCode.OK, payload };
   }
 
-  /** Not the engine's text: it becomes a result, and results are the same on all members. */
+  /**
+   * The error for a trap without an assertion's text. It avoids the engine's own message, because it becomes a result,
+   * and results must be the same on all members.
+   */
   #unexplained(cause: WebAssembly.RuntimeError): MachineTrapError {
     const kinds = `${this.isTyped ? "unreachable code" : "a failed assertion"}, an index out of range or a division by zero`;
     const detail = this.#exports.steps.value < 0n ? `it took more than ${MAX_STEPS} steps` : kinds;

@@ -33,7 +33,7 @@ export interface Enum {
 }
 
 export interface Field {
-  /** `record.field` in a parameter that is a record; empty for a result that is no record. */
+  /** The field's name: `record.field` in a parameter that is a record, and empty for a result that is not a record. */
   readonly name: string;
   readonly type: Scalar | Text;
   /** Names for the values of an i32. They are no part of the call's line, so a new member does not change the call. */
@@ -61,11 +61,11 @@ export type Shape =
 export interface Variable {
   readonly name: string;
   readonly shape: Shape;
-  /** The address of each scalar, text and array of scalars in it, in their order. */
+  /** The address of each scalar, text and array of scalars in the variable, in their order. */
   readonly at: readonly number[];
 }
 
-/** A text's length takes one byte. */
+/** The longest text in a call, whose length has to fit one byte. */
 export const MAX_TEXT_BYTES = 255;
 
 export const isScalar = (type: unknown): type is Scalar =>
@@ -105,7 +105,10 @@ export const formatCall = (call: Call) => lineOf(call, ({ name, type }) => `${na
 /** A call's line with the names of its enums. */
 export const describeCall = (call: Call) => lineOf(call, describeField);
 
-/** @returns undefined if the line is malformed */
+/**
+ * Parses the line that describes a call in a machine's file.
+ * @returns undefined if the line is malformed
+ */
 export function parseCall(line: string): Call | undefined {
   const list = String.raw`((?: [\w.]*:(?:${Object.keys(SCALAR_BYTES).join("|")}|text\d{1,3}))*)`;
   const [, kind, name, parameters = "", brackets, results = ""] =

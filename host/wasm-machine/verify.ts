@@ -70,7 +70,10 @@ function frameBytes({ functions, types }: ParsedModule, index: number): number {
   return FRAME.head + FRAME.local * (locals.length + (types[type]?.parameters.length ?? 0)) + FRAME.block * deepest;
 }
 
-/** @param known the functions that were visited; a function's value is undefined while its callees are */
+/**
+ * Estimates the stack that a function needs with its deepest chain of calls.
+ * @param known the functions that were visited; a function's value is undefined while its callees are
+ */
 function stackBytesOf(module: ParsedModule, index: number, known: Map<number, number | undefined>): number {
   const found = known.get(index);
   if (found !== undefined) return found;
@@ -84,7 +87,10 @@ function stackBytesOf(module: ParsedModule, index: number, known: Map<number, nu
   return bytes;
 }
 
-/** @throws {MachineFileError} */
+/**
+ * Checks that a file is a valid machine, and its previous machine too.
+ * @throws {MachineFileError}
+ */
 export function verifyMachine(bytes: Uint8Array): MachineFacts {
   const file = readMachineFile(bytes);
   if (file.previous !== undefined) verifyModule(file.previous);

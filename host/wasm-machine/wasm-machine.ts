@@ -12,7 +12,7 @@ import { generatorOf } from "./generators.js";
 import { MachineFileError } from "./layout.js";
 import { dueOf, WasmProgram } from "./program.js";
 
-/** The input of a machine of interface 1. A text is passed as UTF-8, and gets its result as a text. */
+/** The input of an untyped machine (interface 1). A text is passed as UTF-8, and gets its result as a text. */
 export type Data = string | Uint8Array;
 export type SameKind<Input extends Data> = Input extends string ? string : Uint8Array;
 
@@ -21,7 +21,7 @@ export interface WasmState {
   readonly memory: Uint8Array;
 }
 
-/** A machine of either interface. */
+/** A `.wasm` machine, typed or untyped. */
 export type AnyWasmMachine = Machine<WasmState, unknown, unknown> & { readonly program: WasmProgram };
 
 type Calls = Readonly<Record<string, (input: never) => unknown>>;
@@ -42,7 +42,7 @@ export type TypedMachine<
   { readonly [Name in keyof Q]: (state: WasmState, ...input: Parameters<Q[Name]>) => ReturnType<Q[Name]> }
 > & { readonly program: WasmProgram };
 
-/** A machine of interface 1. */
+/** An untyped `.wasm` machine (interface 1), with one command and one query that take bytes or text. */
 export type WasmMachine = Machine<
   WasmState,
   { readonly apply: (state: WasmState, command: Data, context: Pick<CommandContext, "index">) => Data },
@@ -72,7 +72,10 @@ function untypedHandlers(program: WasmProgram) {
   };
 }
 
-/** A replica has sessions of its own, so the envelope only carries the time. */
+/**
+ * The handlers with which a replica runs a typed machine. A replica has sessions of its own, so the envelope only
+ * carries the time.
+ */
 function typedHandlers(program: WasmProgram) {
   const codecs = program.file.calls.map((call) => new CallCodec(call));
   const byName = <Value>(kind: string | undefined, make: (codec: CallCodec) => Value) =>

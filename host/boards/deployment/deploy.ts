@@ -26,21 +26,27 @@ import {
   type MemberProgress,
 } from "./progress.js";
 
-/** In ms: between two rounds of hellos; without a hello until a member is unreachable; without progress until a notice, and the end. */
+/**
+ * The ms between two rounds of hellos. A member is unreachable after `SILENCE_MS` without a hello. Without progress, a
+ * notice comes after `NOTICE_AFTER_MS`, and the wait ends after `PATIENCE_MS`.
+ */
 const POLL_MS = 200;
 const SILENCE_MS = 3000;
 const NOTICE_AFTER_MS = 5000;
 const PATIENCE_MS = 60_000;
-/** Rounds in which the others may show their switch after this member's. */
+/** For how many rounds of hellos a deployment waits for the others' switch after this member has switched. */
 const LAST_ROUNDS = 25;
 
 /** The options of a deployment of a `.wasm` file to a cluster of boards. */
 export interface DeployOptions {
   /** Called once before anything is sent, and then at each change. */
   readonly onProgress?: ((progress: DeploymentProgress) => void) | undefined;
-  /** In ms. Default: until no member has made progress for a minute. The deployment goes on afterwards. */
+  /**
+   * How long to wait, in ms. Default: until no member has made progress for a minute. The deployment goes on
+   * afterwards.
+   */
   readonly timeout?: number | undefined;
-  /** Ends the wait as the timeout does. */
+  /** Stops the wait for the deployment, as its timeout does. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -49,7 +55,7 @@ export interface DeployParts {
   readonly machine: BoardMachine;
   readonly calls: Pick<BoardCalls, "catchUp" | "proposeEntry">;
   readonly files: MachineFiles;
-  /** Undefined without a key. */
+  /** This member's state of deployments; undefined if the cluster has no key. */
   readonly deployment: Deployment | undefined;
   readonly transport: Pick<UdpTransport, "greet" | "peerHasMachine">;
   readonly stopReason: () => string | undefined;
@@ -191,7 +197,7 @@ class DeployCall {
     if (reason !== undefined) throw new DeploymentError("pending", `the deployment stays, but ${reason}`);
   }
 
-  /** Afterwards this member knows whether the switch came first. */
+  /** Withdraws the deployment, and catches up. Afterwards this member knows whether the switch came first. */
   async #withdraw(): Promise<void> {
     const { calls, machine } = this.parts;
     await calls.proposeEntry(switchEntry(0, machine.running.sha256), {});

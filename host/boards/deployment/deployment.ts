@@ -18,7 +18,7 @@ import { FileTransfer, type FileTransferOptions } from "./file-transfer.js";
 import { decodeFiles, encodeFiles, isProceeding, lineageOf, type MemberFiles, type NeedState } from "./files-format.js";
 import type { DeploymentRecord, MachineFiles } from "./machine-files.js";
 
-/** Far more than a board's members. */
+/** The most peers whose reports are kept, which is far more than a cluster of boards has. */
 const MAX_PEERS = 64;
 
 export interface DeploymentOptions extends Pick<FileTransferOptions, "cluster" | "id" | "send"> {
@@ -28,7 +28,7 @@ export interface DeploymentOptions extends Pick<FileTransferOptions, "cluster" |
   readonly members: () => readonly NodeId[];
   /** Asks a peer for its hello, and shows it this member's. */
   readonly greet: (peer: NodeId) => void;
-  /** The next machine may have changed. */
+  /** Is called when the next machine may have changed. */
   readonly onChange: () => void;
   readonly onNotice: (notice: Notice) => void;
 }
@@ -47,7 +47,7 @@ export class Deployment implements HelloFiles {
   /** The highest version that a peer runs. */
   #ahead = { version: 0, sha256: "", peer: 0 };
   #state: NeedState = "idle";
-  /** The need to which the state belongs. */
+  /** Identifies the file that this member needs next, to which its present state refers. */
   #need = "";
   #isStopped = false;
 
@@ -111,7 +111,10 @@ export class Deployment implements HelloFiles {
     this.update();
   }
 
-  /** To be called after each change of the machine. It does nothing unless the need has changed. */
+  /**
+   * Works out which file this member needs next, and gets it if that has changed. Call it after each change of the
+   * machine.
+   */
   update(): void {
     const { machine } = this.#options;
     const sha256 = this.#neededFile();
@@ -148,7 +151,7 @@ export class Deployment implements HelloFiles {
     return sha256 === this.#options.machine.running.sha256 ? undefined : sha256;
   }
 
-  /** A file that cannot be read is fetched again. */
+  /** The stored machine with this identity. An unreadable file counts as missing, and so is fetched again. */
   #find(identity: string): WasmProgram | undefined {
     try {
       return this.#options.files.find(identity);

@@ -15,7 +15,7 @@ import { MAX_FILE_BYTES } from "../../wasm-machine/layout.js";
 
 const CHUNK_BYTES = 1024;
 const SHA256_BYTES = 32;
-/** A machine, its previous one, and room for the sections around them. */
+/** The longest file that is fetched: a machine, its previous one, and room for the sections around them. */
 const MAX_BYTES = 3 * MAX_FILE_BYTES;
 /** ms after which a request is repeated, and the requests without a chunk after which the next peer is asked. */
 const REPEAT_MS = 150;
@@ -34,7 +34,7 @@ export interface FileTransferOptions {
 interface Download {
   readonly digest: Buffer;
   readonly onWhole: (bytes: Uint8Array) => void;
-  /** As long as the first chunk has stated. */
+  /** The buffer for the file, with the length that the first chunk has stated. */
   bytes: Buffer;
   received: number;
   source: NodeId;

@@ -50,7 +50,7 @@ export class MachineFiles {
     if (!this.#programs.has(program.sha256)) this.#programs.set(program.sha256, program);
   }
 
-  /** A damaged record counts as none: the peers have it too. */
+  /** Reads the record of the latest deployment. A damaged record counts as none, because the peers have it too. */
   readRecord(): DeploymentRecord | undefined {
     const text = Buffer.from(readIfThere(join(this.#directory, RECORD_FILE)) ?? []).toString();
     const { output, success } = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), text);

@@ -18,7 +18,7 @@ const MEANINGS = {
 /** How far one member has come in a deployment. */
 export interface MemberProgress {
   readonly id: NodeId;
-  /** The last four are refusals. */
+  /** The member's state. With "too-large", "no-room", "invalid" and "flash-failed", it has refused the file. */
   readonly state:
     | "unreachable"
     | "waiting"
@@ -39,7 +39,10 @@ export interface DeploymentProgress {
   readonly sha256: string;
   readonly version: number;
   readonly bytes: number;
-  /** A sentence for each call that changes or goes. C code that makes such a call has to be flashed again. */
+  /**
+   * A warning for each command or query that the new file changes or removes. C code that makes such a call has to be
+   * flashed again.
+   */
   readonly warnings: readonly string[];
   readonly members: readonly MemberProgress[];
   /** Set if the cluster ran the file before the call. */

@@ -25,7 +25,7 @@ metalraft restore, or the option restore of startReplica.
 
 /** Longest error that is read, in bytes. */
 const MAX_ERROR_BYTES = 1 << 16;
-/** HTTP statuses for who is not logged in, and for who lacks the permission. */
+/** The HTTP statuses for a missing login and a missing permission, with which every node would respond. */
 const REFUSED_BY_ALL: readonly number[] = [401, 403];
 /** The errors of a node during an election, or before it has caught up; and the ms until the nodes are asked again then. */
 const LEADERLESS: readonly string[] = ["no leader", "not ready"];
@@ -64,6 +64,7 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
 }
 
 /**
+ * Asks one node after the other for the backup.
  * @param leaderMs how long each node may wait for a leader
  * @returns undefined once a node has given the backup, otherwise why each has not
  */
@@ -88,7 +89,7 @@ async function tryNodes(file: string, flags: AdminFlags, leaderMs: number, repor
   return { problems, rejections };
 }
 
-/** Writes what a node sends under another name, until all of it is there and durable. */
+/** Downloads a backup. The file has another name until it is complete and durable. */
 async function download(response: IncomingMessage, file: string): Promise<SnapshotInfo> {
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
@@ -110,7 +111,7 @@ function ask(node: SocketAddress, timeoutMs: number, leaderMs: number): Promise<
   });
 }
 
-/** Another node may not refuse. */
+/** One node has refused the backup for a reason that may not hold on the others. */
 class TransientError extends Error {
   override readonly name = "TransientError";
 

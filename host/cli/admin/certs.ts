@@ -11,13 +11,13 @@ const MAX_NODES = 64;
 const DEFAULT_DAYS = 365;
 const MAX_DAYS = 3650;
 /**
- * Labels of up to 63 characters (RFC 1034, 3.5), with underscores as in the names of containers. The first may be a wildcard. The last
- * is no number: otherwise it is an address with a mistake in it.
+ * A host name: labels of up to 63 characters (RFC 1034, 3.5), with underscores as in the names of containers. The first
+ * label may be a wildcard. The last is not a number, which would be a mistyped address.
  */
 const HOST_NAME = /^(?=.{1,253}$)(?!(.*\.)?\d+$)(\*\.)?(\w([\w-]{0,61}\w)?\.)*\w([\w-]{0,61}\w)?$/;
-/** A file's name too. */
+/** A client's name, which has to be a file's name too. */
 const CLIENT_NAME = /^[\w@][\w.@-]{0,63}$/;
-/** Files that are there for others, whatever the case of their letters: some disks do not tell it apart. */
+/** The names that a client cannot have, because other files have them. Case is ignored, as some disks do. */
 const OTHERS_NAME = /^(ca|nodes|node-\d+)$|-key$/i;
 
 const EXAMPLES = `

@@ -55,7 +55,7 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
   return target;
 }
 
-/** Beside the directory, or inside it if its parent cannot be written. */
+/** The default path of the copy: beside the directory, or inside it if its parent cannot be written. */
 function defaultTarget(directory: string, name: string): string {
   const path = /(^|[/\\])\.*$/.test(directory) ? resolve(directory) : directory;
   try {
@@ -80,7 +80,7 @@ function copyReadable(from: string, to: string): void {
   }
 }
 
-/** A replica's store lies in a directory of its own. */
+/** Syncs a directory with all files and directories below it, such as that of a replica's store. */
 function syncTree(directory: string): void {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     if (entry.isDirectory()) syncTree(join(directory, entry.name));

@@ -14,7 +14,7 @@ const MAX_TIMEOUT_S = 86_400;
 export interface AdminFlags extends TlsFlags, UserFlags {
   readonly node?: readonly ServiceAddress[];
   readonly token?: string;
-  /** In seconds. */
+  /** How long the command may take, in seconds. */
   readonly timeout: number;
   readonly json?: boolean;
 }
@@ -46,7 +46,7 @@ function addNodes(text: string, earlier: readonly ServiceAddress[] = []): Servic
   ];
 }
 
-/** Has requests say who they are from. */
+/** Gives all later requests the certificate, and the login or token, that the flags name. */
 async function introduce(flags: AdminFlags): Promise<void> {
   identifyAs(clientCredentials(flags, flags.node));
   const login = await loginOf(flags);

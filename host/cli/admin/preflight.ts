@@ -13,7 +13,7 @@ import { tell, UsageError } from "../process/output.js";
 /** ms in which a node must start to answer: it may just have been started. */
 const START_MS = 10_000;
 const PAUSE_MS = 100;
-/** ms in which a node answers that runs already. */
+/** The ms within which a node that is already running responds. */
 const LOOK_MS = 1500;
 const STATUS = { method: "GET", path: "/v1/status" } as const;
 
@@ -25,8 +25,10 @@ const statusSchema = v.looseObject({
 });
 type Status = v.InferOutput<typeof statusSchema>;
 
-/** @throws {UsageError} if one of these is not a member yet and cannot become one, or is to be where another node is; `timeout` is in
- * seconds */
+/**
+ * Checks the nodes that are to be added. `timeout` is in seconds.
+ * @throws {UsageError} if a node that is no member yet cannot become one, or its address belongs to another node
+ */
 export async function checkNewMembers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
   const { members } = await readMembers(client, new Retrier(timeout, { report: tell }));
   const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
@@ -43,7 +45,7 @@ export async function checkNewMembers(client: AdminClient, timeout: number, want
   );
 }
 
-/** A future member's address may be unused, but must not belong to another node. */
+/** Throws if another node responds at a future member's address. An unused address is accepted. */
 async function checkAddress({ http, id }: Wanted): Promise<void> {
   const reply = http === undefined ? undefined : await askNode(parseAddress(http), STATUS, LOOK_MS);
   const status = reply?.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;

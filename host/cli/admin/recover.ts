@@ -29,7 +29,7 @@ Then add new nodes with \`metalraft add\`, under ids that were never used.
 For the directory of a replica, leave the HTTP address out: --members 1=10.0.0.1:7001`;
 
 interface RecoveredMember extends MemberFlag {
-  /** It was written as ID=host:port alone. */
+  /** Whether the member was written as ID=host:port, without further parts. */
   readonly isBare: boolean;
 }
 

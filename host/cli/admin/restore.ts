@@ -145,7 +145,10 @@ function expectEmpty(directory: string): void {
   );
 }
 
-/** All of it, or nothing; if the process is killed meanwhile, the directory says so. */
+/**
+ * Restores a backup into the directory, which is emptied again after an error. If the process is killed meanwhile, the
+ * directory records that it is incomplete.
+ */
 async function write(backup: SnapshotFile, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
   const { data: directory } = target;
   try {

@@ -21,7 +21,9 @@ Each member first saves the state that it loses as before-resync-N.backup in its
 Once the resync has begun, it continues without this command, and a member that is down takes its copy when it starts.
 Exit status 0: all members are ready, and none is known to differ.`;
 
-/** A member that loads a large state may be silent for a moment. */
+/**
+ * How long a resync waits for a member that does not respond. One that loads a large state may be silent for a moment.
+ */
 const MAX_SILENCE_MS = 5000;
 
 interface ResyncFlags extends AdminFlags {
@@ -65,7 +67,10 @@ async function runResync(flags: ResyncFlags): Promise<void> {
   if (down.length > 0) process.exitCode = 1;
 }
 
-/** The notices name the member that is wrong, so its id is easily typed here by mistake. Scripts only get the warning. */
+/**
+ * Asks for confirmation if `--from` names the member that differs from the majority. The notices name that member, so
+ * its id is easily typed by mistake. Scripts only get the warning.
+ */
 async function confirmSource(client: AdminClient, { from, json, timeout, yes }: ResyncFlags): Promise<void> {
   const reply = await client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + from }, timeout * 1000);
   // The resync itself refuses a source that does not respond.
@@ -88,7 +93,10 @@ async function begin(client: AdminClient, from: number, attempts: Retrier) {
   }
 }
 
-/** @returns the programs of the members that respond */
+/**
+ * Waits until the members have completed the resync with this number.
+ * @returns the programs of the members that respond
+ */
 async function untilMended(client: AdminClient, ids: readonly number[], number: number, attempts: Retrier) {
   for (let allRespondedAt = performance.now(); ; ) {
     const timeout = attempts.remaining();
@@ -111,7 +119,10 @@ async function untilMended(client: AdminClient, ids: readonly number[], number: 
   }
 }
 
-/** @param isAllUp the alarm goes on while a member that differs is down */
+/**
+ * Why a member has not completed the resync yet; undefined if it has.
+ * @param isAllUp whether all members respond. The alarm goes on while a member that differs is down
+ */
 function checkMended(id: number, program: Program | undefined, number: number, isAllUp: boolean): string | undefined {
   if (program?.resync === undefined) return "it runs an earlier release of metalraft: upgrade it";
   if (program.resync.number < number) return "it has not heard of the resync yet";

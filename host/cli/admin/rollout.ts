@@ -20,7 +20,10 @@ Run it once, after the last restart of a deployment. It changes nothing. For a l
 Exit status 0: all members were started with this bundle, and it is active.
 Exit status 1: the bundle is refused, its migration fails, or the time is over.`;
 
-/** Each request gets this long, even just before the deadline, so that the last error names the real obstacle. */
+/**
+ * The time limit of each request. It also holds just before the deadline, so that the last error names the real
+ * obstacle.
+ */
 const REQUEST_TIMEOUT_MS = 5000;
 
 const LONG_MIGRATION_HINT =
@@ -28,7 +31,7 @@ const LONG_MIGRATION_HINT =
 
 type Release = Omit<Program, "platform" | "resync">;
 
-/** By member, its program; undefined if the member is down. */
+/** Each member's program, by its id; undefined if the member is down. */
 type Programs = ReadonlyMap<number, Release | undefined>;
 
 export function rolloutCommand(): Command {
@@ -62,7 +65,10 @@ async function untilActive(client: AdminClient, digest: string, attempts: Retrie
   }
 }
 
-/** @returns the members' programs, or why they are not known yet */
+/**
+ * Asks all members for their programs.
+ * @returns the members' programs, or why they are not known yet
+ */
 async function askAll(client: AdminClient): Promise<Programs | string> {
   const first = await askStatus(client, STATUS_PATH);
   if (typeof first === "string") return first;
@@ -86,6 +92,7 @@ async function askStatus(client: AdminClient, path: string): Promise<StatusRespo
 }
 
 /**
+ * Checks how far the roll-out of the bundle with this digest has come.
  * @returns what the roll-out waits for; undefined if it is complete
  * @throws {UsageError} if the bundle is refused, or its migration fails
  */

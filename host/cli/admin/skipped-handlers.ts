@@ -3,7 +3,7 @@
 import { nameNodes } from "./member-text.js";
 import type { Program } from "./status-body.js";
 
-/** One line for each handler. */
+/** A line for each handler that METALRAFT_SKIP has turned off. */
 export function describeSkipped(
   programs: Iterable<readonly [id: number, program: Pick<Program, "skipped"> | undefined]>,
 ): string[] {

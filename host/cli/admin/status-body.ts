@@ -28,7 +28,7 @@ export type Program = v.InferOutput<typeof programSchema>;
 export const memberStatusSchema = v.looseObject({
   cluster: v.string(),
   identity: text,
-  /** Only replicas have a machine and a program. */
+  /** The machine's name. Only replicas have a machine and a program. */
   machine: text,
   program: v.optional(v.looseObject(programSchema.entries)),
   ...raftStatusEntries,
@@ -36,14 +36,14 @@ export const memberStatusSchema = v.looseObject({
   snapshotActivity: text,
   running: flag,
   diskDamaged: flag,
-  /** Whether its state differs from a majority's. */
+  /** Whether the member's state differs from a majority's. */
   corrupt: flag,
   /** The index of the configuration that has the members. */
   configurationIndex: v.optional(count),
 });
 export type MemberStatus = v.InferOutput<typeof memberStatusSchema>;
 
-/** Every member but a board also lists the members. */
+/** A member's status with its list of the members, which every member but a board gives. */
 export const statusSchema = v.looseObject({
   ...memberStatusSchema.entries,
   members: v.array(v.looseObject({ id: count, role: v.string(), http: v.nullable(v.string()) })),

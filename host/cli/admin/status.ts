@@ -33,7 +33,7 @@ interface Asked {
   readonly status: MemberStatus | undefined;
   /** Why there is no status. */
   readonly problem: string | undefined;
-  /** It answered, and that is what it said. */
+  /** Whether the member has responded with an error, which is then the `problem`. */
   readonly isRefused?: boolean;
 }
 
@@ -104,7 +104,9 @@ function isNewer(status: Asked["status"], than: StatusResponse): status is Statu
   return term === than.term ? configurationIndex > (than.configurationIndex ?? 0) : term > than.term;
 }
 
-/** Whether the other nodes forward requests in vain if this one leads. Boards are reached in another way. */
+/**
+ * Whether a member with an HTTP address does not respond. If it leads, the other nodes forward requests to it in vain.
+ */
 function isLost({ http, isRefused, status }: Asked): boolean {
   return http !== null && status === undefined && isRefused !== true;
 }
@@ -127,12 +129,12 @@ function healthText(status: Asked["status"]): string[] {
   ];
 }
 
-/** A replica calls itself "member 3". Here it is "node 3", as in the table and in the lines that scripts read. */
+/** Rewords a replica's "member 3" as "node 3", as in the table and in the lines that scripts read. */
 function withNodeName(reason: string): string {
   return reason.replace(/^(on )?member(?= \d)/, "$1node");
 }
 
-/** Without a majority of equal states, no single member counts as wrong. */
+/** The lines for members whose states differ without a majority, so that no single member counts as wrong. */
 function differenceText(asked: readonly Asked[]): string[] {
   if (!asked.some(({ status }) => status?.program?.seesDifference) || asked.some(({ status }) => status?.corrupt))
     return [];
@@ -142,7 +144,7 @@ function differenceText(asked: readonly Asked[]): string[] {
   ];
 }
 
-/** For replicas with bundles: the active one, and each member's own. */
+/** The lines for replicas with bundles: the active bundle, and each member's own. */
 function bundleText(asked: readonly Asked[], leader: number): string[] | undefined {
   const programs = asked.flatMap(({ id, status }) =>
     status?.program === undefined ? [] : [{ ...status.program, id }],
@@ -160,7 +162,9 @@ function bundleText(asked: readonly Asked[], leader: number): string[] | undefin
   return [active, ...own];
 }
 
-/** For replicas: why a release is not activated. Members repeat the reasons that they hear from each other. */
+/**
+ * The lines that say why replicas do not activate a release. Members repeat the reasons that they hear from each other.
+ */
 function failureText(asked: readonly Asked[]): string[] {
   const reasons = asked.flatMap(({ status }) => [status?.program?.bundleRefusal, status?.program?.activationFailure]);
   const nodes = new Map<string, number[]>();
@@ -171,14 +175,14 @@ function failureText(asked: readonly Asked[]): string[] {
   return [...nodes].map(([text, ids]) => (ids.length === 0 ? text : `on ${nameNodes(ids)}, ${text}`));
 }
 
-/** For replicas: a line of its own, because scripts read the columns of the table. */
+/** The line with the replicas' standings. They get no column, because scripts read the columns of the table. */
 function standingText(asked: readonly Asked[]): string[] {
   if (asked.every(({ status }) => status?.program?.standing === undefined)) return [];
   const standings = asked.map(({ id, status }) => `node ${id} ${status?.program?.standing ?? "unknown"}`);
   return [`standings: ${standings.join(", ")}`];
 }
 
-/** For replicas whose program has `previous`: whether it can be removed. */
+/** The line that says whether `previous` can be removed from the replicas' program. */
 function previousText(asked: readonly Asked[]): string[] {
   const programs = asked.flatMap(({ status }) => status?.program ?? []);
   if (programs.every(({ previous }) => previous === "none")) return [];
@@ -238,7 +242,7 @@ function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
   return { status: undefined, problem: isRefused ? failureOf(reply).message : SILENT, isRefused };
 }
 
-/** A member without HTTP may be a board or a replica, which the given nodes can ask. */
+/** Asks the given nodes for the status of a member without HTTP, which may be a board or a replica. */
 async function askThrough(client: AdminClient, path: string, timeoutMs: number): Promise<Told> {
   const reply = await client.send({ method: "GET", path }, timeoutMs);
   if (reply.kind === "done") return { status: parseBody(memberStatusSchema, reply.body), problem: undefined };

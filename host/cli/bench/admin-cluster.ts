@@ -14,7 +14,7 @@ const FIRST_PORT = 8301;
 const START_TIMEOUT_MS = 30_000;
 const STOP_TIMEOUT_MS = 10_000;
 const POLL_MS = 10;
-/** Not caught up, or no member suitable to lead. */
+/** The HTTP statuses that are worth a retry: a node has not caught up, or no member is suitable to lead. */
 const PASSING = [409, 404];
 const MAX_ATTEMPTS = 1000;
 
@@ -29,7 +29,7 @@ export class AdminCluster {
   readonly #ports = new Map<number, Ports>();
   readonly #nodes = new Map<number, ClusterNode>();
 
-  /** Resolves when all of them run and the members have a leader. */
+  /** Starts the four processes, and resolves when the members have a leader. */
   async start(): Promise<void> {
     const ids = [...MEMBERS, SPARE];
     const ports = await findFreePorts(LOOPBACK, FIRST_PORT, 2 * ids.length);

@@ -64,7 +64,7 @@ function transfer(cluster: AdminCluster): Round {
   return async (leader) => (await cluster.ask<TransferredBody>(leader, "POST", TRANSFER_PATH, {})).leader;
 }
 
-/** Both passes of one kind. */
+/** Measures one kind of change twice: on an idle cluster, and under writes. */
 async function measure(cluster: AdminCluster, name: string, round: Round): Promise<BenchResult> {
   await rounds(cluster, round, WARM_ROUNDS);
   const ms = (await rounds(cluster, round, ROUNDS)).sort();

@@ -13,7 +13,7 @@ export interface DurableOptions {
   readonly clients: number;
   /** Bytes of a value. */
   readonly payload: number;
-  /** Writes in all, after a tenth of them to warm up. */
+  /** The number of measured writes. A tenth as many come first, to warm up. */
   readonly writes: number;
 }
 

@@ -61,7 +61,10 @@ export function runEngine(engine: BenchEngine, load = ENGINE_LOAD): BenchResult[
   return load.batches.flatMap((batch) => compareWithV8(engine, batch, load));
 }
 
-/** The same commits on V8 and under WAMR, alternating, so that a disturbance does not affect only one of them. */
+/**
+ * Measures the same commits on V8 and under WAMR. They alternate, so that a disturbance does not affect only one of
+ * them.
+ */
 function compareWithV8(engine: Exclude<BenchEngine, "rv32">, batch: number, load: EngineLoad): BenchResult[] {
   const { payload } = load;
   const { program } = commandOf(engine);
@@ -91,7 +94,10 @@ function compareWithV8(engine: Exclude<BenchEngine, "rv32">, batch: number, load
   ];
 }
 
-/** The instructions are counted. The time is what they would take at one per cycle, which no board reaches. */
+/**
+ * Measures the emulated board by counting instructions. The time assumes one instruction per cycle, which no board
+ * reaches.
+ */
 function boardRow(engine: Extract<EngineName, "rv32" | "rv32-classic">): BenchResult {
   const { args, program } = commandOf(engine);
   const rig = args.at(-1) ?? "";

@@ -15,7 +15,7 @@ const LEASE_DRIFT = 100;
 /** Entries that the follower lacks, and the bytes of each command. */
 const MISSED = 100_000;
 const MISSED_PAYLOAD = 128;
-/** The window holds all of them, so this measures replication and not a disk. */
+/** A capacity whose window holds all missed entries, so that the catch-up measures replication and not a disk. */
 const CATCH_UP_CAPACITY = {
   ...SERVER_CAPACITY,
   windowEntries: 1 << 17,
@@ -56,7 +56,7 @@ export function runReadIndex(cluster: InProcessCluster, total: number): BenchRes
   return timed(uncounted("read by a round (ReadIndex), leader of 3", 0, READ_BATCH), total, nanoseconds);
 }
 
-/** Reads by a lease, with a heartbeat in time. */
+/** Measures reads on a leader that holds a lease. */
 export function runLeaseReads(total: number): BenchResult {
   const cluster = new InProcessCluster({ ...SERVER_CAPACITY, leaseDrift: LEASE_DRIFT });
   cluster.heartbeat();

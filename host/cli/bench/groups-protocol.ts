@@ -33,7 +33,7 @@ export interface Status {
   /** CPU time that the process has used, in microseconds. */
   readonly cpuMicroseconds: number;
   readonly rssBytes: number;
-  /** The same, before any group was added. */
+  /** The process's resident memory before any group was added. */
   readonly emptyRssBytes: number;
   readonly arenaBytes: number;
   readonly memoryPages: number;
@@ -49,7 +49,7 @@ export interface Load {
 
 export type Payload = Status | Load | undefined;
 
-/** Format in both directions. A response has the number of its request, and says what went wrong, if anything. */
+/** A request to a process of the benchmark. The response repeats its `number`. */
 export interface Question {
   readonly number: number;
   readonly ask: Ask;

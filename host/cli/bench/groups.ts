@@ -172,7 +172,7 @@ async function elect(processes: GroupProcesses): Promise<Record<string, number |
   };
 }
 
-/** CPU time and memory of a group, which is of its three nodes. */
+/** Measures the CPU time and the memory of an idle group, summed over its three nodes. */
 async function measureIdle(
   processes: GroupProcesses,
   how: string,

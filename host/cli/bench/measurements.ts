@@ -16,13 +16,16 @@ const COMMITS: readonly (readonly [batch: number, total: number])[] = [
   [64, 64 * 30_000],
 ];
 const SIMULATION = { seed: 7, nodes: 5, steps: 200_000 };
-/** By name. All rules are on in both. */
+/** The simulator's runs that are measured, with their names. Both check all rules. */
 const SIMULATIONS: readonly (readonly [name: string, options: SimulationOptions])[] = [
   ["simulated action, 5 nodes, all rules on", SIMULATION],
   ["the same, all faults, clients with sessions", { ...SIMULATION, faults: FAULTS, sessions: true, liveness: true }],
 ];
 
-/** The repetitions of all measurements alternate, so that a disturbance does not affect only one of them. */
+/**
+ * Measures commits in one process. The repetitions of all measurements alternate, so that a disturbance does not affect
+ * only one of them.
+ */
 export function benchCommits(): BenchResult[] {
   const cluster = new InProcessCluster();
   const measurements = [

@@ -18,7 +18,7 @@ export interface ShippedBenchmark {
   readonly name: string;
   readonly summary: string;
   readonly run: (sizes: BenchSizes) => BenchResult[] | Promise<BenchResult[]>;
-  /** It takes minutes, so it runs only if it is named. */
+  /** Set if the benchmark takes minutes. It then runs only if it is named. */
   readonly isLong?: true;
 }
 

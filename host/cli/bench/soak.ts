@@ -136,7 +136,7 @@ function bytesIn(directory: string): number {
   return sum;
 }
 
-/** The maximum in the second fifth, when everything has settled, and in the last. */
+/** The peaks of disk and memory in the second fifth of the run, when everything has settled, and in the last fifth. */
 function summary(looks: readonly Look[]): Record<string, number> {
   const fifth = looks.length / 5;
   const early = looks.slice(fifth, 2 * fifth);

@@ -91,7 +91,10 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
   }
 }
 
-/** @returns the SHA-256 of the machine's first version, so that an upgrade finds its boards */
+/**
+ * Checks a machine's file, and warns of chips that are too small for it.
+ * @returns the SHA-256 of the machine's first version, so that an upgrade finds its boards
+ */
 async function checkMachine(file: string): Promise<string> {
   try {
     await loadMachine(file);

@@ -18,7 +18,7 @@ const BOOLEANS = new Map([
   ["0", false],
 ]);
 
-/** A word that is no value of the type stays a text. */
+/** Parses a word as a value of a field's type. A word that is not such a value stays a text. */
 function parseWord(type: Field["type"], word: string): unknown {
   if (!isScalar(type)) return word.replace(/^"(.*)"$/, "$1");
   if (type === "bool") return BOOLEANS.get(word) ?? word;
@@ -40,7 +40,10 @@ export function helpOf(calls: readonly Call[]): string {
   return `commands: ${list("command")}; queries: ${list("query") || "none"}`;
 }
 
-/** @throws {TypeError} that names the first wrong argument */
+/**
+ * Parses the words after a call's name into its input.
+ * @throws {TypeError} that names the first wrong argument
+ */
 export function parseArguments(call: Call, text: string): unknown {
   const words: string[] = text.match(/"[^"]*"|\S+/g) ?? [];
   const misfit = (flaw: string) => new TypeError(`the arguments do not fit the ${call.kind} ${usageOf(call)}: ${flaw}`);

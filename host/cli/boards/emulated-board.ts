@@ -23,7 +23,7 @@ const STARTED = /^metalraft: started in term /;
 const STOPPED = /^metalraft: stopped: (.*)$/;
 /** A response, which begins with the tag of its command. */
 const RESPONSE = /^(#\d+) (.*)$/;
-/** Log lines that are kept for the error when it ends. */
+/** How many of a board's last log lines are kept, for the error if it ends. */
 const KEPT_LINES = 5;
 /** ms that a response may take. A board drops lines that its console has no room for. */
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -37,13 +37,13 @@ export interface EmulatedBoardOptions {
   readonly cluster: bigint;
   /** UDP port on loopback. */
   readonly port: number;
-  /** File of its flash; made if it is not there. */
+  /** The file that holds the board's flash. It is created if it is missing. */
   readonly flash: string;
   /** ID=host:port of all first members, with commas between them; a board without waits to be added. */
   readonly members?: string;
   /** The engine; WAMR's classic interpreter unless stated: it starts at once, while the fast one translates the core first. */
   readonly interpreter?: Interpreter;
-  /** ms; the board's own unless stated. */
+  /** The election timeout in ms. Default: the board's own. */
   readonly electionTimeout?: number;
   /** File of the key with which datagrams are encrypted; without one they are not. Its {@link keyPath} has no blanks. */
   readonly datagramKey?: string;
@@ -153,8 +153,10 @@ export class EmulatedBoard {
     return this.#ended;
   }
 
-  /** Switches it on. Resolves when its node has recovered from its flash.
-   * @throws {UsageError} with its log, if it ended before */
+  /**
+   * Switches the board on. Resolves when its node has recovered from its flash.
+   * @throws {UsageError} with its log, if it ended before
+   */
   start(): Promise<void> {
     const problem = whyNoBoards(this.#options.interpreter);
     if (problem !== undefined) throw new UsageError(problem);
@@ -193,7 +195,7 @@ export class EmulatedBoard {
     });
   }
 
-  /** Takes its power away. Its flash stays. */
+  /** Cuts the board's power. Its flash stays. */
   async kill(): Promise<void> {
     this.#process?.kill("SIGKILL");
     await this.#ended;
@@ -219,7 +221,7 @@ export class EmulatedBoard {
     });
   }
 
-  /** Its part in the cluster; undefined if it does not respond. */
+  /** The board's response to the console's command `status`; undefined if it does not respond. */
   async status(): Promise<v.InferOutput<typeof statusSchema> | undefined> {
     const response = await this.ask("status");
     return response.startsWith("{") ? v.parse(statusSchema, JSON.parse(response)) : undefined;

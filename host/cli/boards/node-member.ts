@@ -18,7 +18,7 @@ import { type BoardsPlan, memberDirectory } from "./plan.js";
 
 /** ms that the server may take to stop. */
 const STOP_TIMEOUT_MS = 10_000;
-/** The times of boards, for the server. */
+/** The flags that give the server the same timeouts as the boards. */
 const TIMES = ["--election-timeout", "1000", "--election-jitter", "1000", "--heartbeat", "100"];
 
 export interface NodeMember {

@@ -104,7 +104,7 @@ export async function settleBoards(
   return plan;
 }
 
-/** Deployments need a key. */
+/** Returns the path of the directory's key, which deployments need. Creates the key if there is none. */
 function makeKey(directory: string): string {
   const file = join(directory, KEY_FILE);
   if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
@@ -124,7 +124,10 @@ function settleMachine(directory: string, machine: Uint8Array | undefined, isNew
   renameSync(`${file}.new`, file);
 }
 
-/** Whether boards may go from one file to the other. They know whether they have switched, and check the rest. */
+/**
+ * Whether two files belong to one machine, so that boards may go from one to the other. The boards know whether they
+ * have switched, and check the rest.
+ */
 function shareMachine(directory: string, one: Uint8Array, other: Uint8Array): boolean {
   const machinesOf = (bytes: Uint8Array) => {
     const { previous, sha256 } = readMachineFile(bytes);
@@ -134,7 +137,7 @@ function shareMachine(directory: string, one: Uint8Array, other: Uint8Array): bo
   return machinesOf(other).some((sha256) => machinesOf(one).includes(sha256) || wasDeployed(sha256));
 }
 
-/** The boards could only say later what is wrong with the file. */
+/** Throws unless the emulator can open the key's file, and it holds a key. The boards could only report that later. */
 function expectKey(file: string, machine: string | undefined): void {
   if (/\s/.test(keyPath(file, machine))) {
     throw new UsageError(`the emulator cannot be told of ${file}, because of the blank: put the key in another place`);

@@ -78,7 +78,7 @@ export class BoardsRun {
     return board.runs ? `${board.id}: ${await board.ask(rest)}` : `board ${board.id} is off: type on ${board.id}`;
   }
 
-  /** Why nothing can be done with what was typed; nothing if it asks for help. */
+  /** The error for a typed line that cannot be carried out; none for `help`. */
   #complaint(word: string, rest: string): string[] {
     if (word === "help") return [];
     const id = word === "on" || word === "off" ? rest : word;
@@ -87,7 +87,7 @@ export class BoardsRun {
     return [`there is no board ${id}: there are ${[...this.#boards.keys()].join(", ")}`];
   }
 
-  /** Ends all. Acknowledged writes stay. */
+  /** Stops the boards and the Node member. Acknowledged writes stay. */
   async stop(): Promise<void> {
     await Promise.all([this.#member?.stop(), ...[...this.#boards.values()].map((board) => board.kill())]);
   }

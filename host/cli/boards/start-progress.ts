@@ -25,6 +25,7 @@ export class StartProgress {
   }
 
   /**
+   * Checks whether the start has failed.
    * @param leader the board that leads, while the Node member follows none
    * @throws {UsageError} if the leader refuses the Node member, or the time is up
    */

@@ -25,7 +25,7 @@ export interface Subject {
   /** Names and IP addresses. */
   readonly hosts?: readonly string[];
   readonly uris?: readonly string[];
-  /** How long it is valid. */
+  /** How long the certificate is valid. */
   readonly days: number;
 }
 
@@ -41,12 +41,12 @@ const OID = {
   serverAuth: "1.3.6.1.5.5.7.3.1",
   clientAuth: "1.3.6.1.5.5.7.3.2",
 } as const;
-/** Kinds of alternative names. */
+/** The DER tags of the kinds of subject alternative names. */
 const NAME = { dns: 0x82, uri: 0x86, ip: 0x87 } as const;
 const SIGNED_WITH = sequence(oid(OID.ecdsaWithSha256));
 const VERSION_3 = tagged(0, integer(Buffer.of(2)));
 export const DAY_MS = 86_400_000;
-/** Clocks differ: it is valid from a little earlier on. */
+/** How far a certificate's start is backdated, because clocks differ. */
 const SLACK_MS = 3_600_000;
 
 /**
@@ -136,7 +136,7 @@ function extension(id: string, value: Uint8Array, critical = false): Buffer {
   return sequence(oid(id), ...(critical ? [yes()] : []), octetString(value));
 }
 
-/** Any bytes will do that tell keys apart (RFC 7093). */
+/** A certificate's key identifier. Any bytes will do that tell keys apart (RFC 7093). */
 function keyId(key: KeyObject): Buffer {
   const bytes = key.export({ type: "spki", format: "der" });
   return createHash("sha256").update(bytes).digest().subarray(0, 20);

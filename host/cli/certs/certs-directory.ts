@@ -28,7 +28,7 @@ const AUTHORITY = "ca";
 const AUTHORITY_DAYS = 3650;
 /** Where a node is reached from its own machine. */
 const OWN_HOSTS = ["localhost", "127.0.0.1", "::1"];
-/** The same, as Node reads them in a certificate. */
+/** The names of `OWN_HOSTS`, as Node reads them in a certificate. */
 const OWN_NAMES = ["DNS:localhost", "IP Address:127.0.0.1", "IP Address:0:0:0:0:0:0:0:1"];
 const SECRET = 0o600;
 
@@ -39,7 +39,7 @@ export interface CertifiedNode {
   readonly hosts: readonly string[];
 }
 
-/** The holders of a directory's certificates, present or future. */
+/** The nodes and clients that have certificates in a directory, or are to get them. */
 export interface Holders {
   readonly nodes: readonly CertifiedNode[];
   readonly clients: readonly string[];
@@ -49,7 +49,7 @@ export interface WantedCertificates extends Holders {
   readonly days: number;
 }
 
-/** The files of one holder. */
+/** The paths of the PEM files of one node or client. */
 export function filesOf(directory: string, holder: string) {
   return {
     ca: join(directory, `${AUTHORITY}.pem`),
@@ -147,7 +147,7 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
 }
 
 /**
- * A certificate is valid only while its authority is.
+ * Warns if the authority expires before the new certificates would, because they are valid only while it is.
  * @throws {UsageError} if the authority has expired
  */
 function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: number): void {
@@ -158,7 +158,7 @@ function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: num
     tell(`these certificates end with their authority, on ${validTo}. Before that, ${hint}`);
 }
 
-/** With the key that is there, if there is one: its certificates stay valid. */
+/** Makes an authority. It reuses an existing key, so that the certificates which that key has signed stay valid. */
 function newAuthority(cert: string, key: string): Issued {
   if (!existsSync(key)) return makeAuthority("metalraft", AUTHORITY_DAYS);
   const kept = keyIn(key, readTextFile(key));
@@ -166,7 +166,9 @@ function newAuthority(cert: string, key: string): Issued {
   throw new UsageError(`${cert} is missing, which belongs to ${key}: put it back`);
 }
 
-/** The certificate last: a reader that polls for changes finds both new then. */
+/**
+ * Writes a holder's key, and then its certificate. A reader that polls the certificate for changes then finds both new.
+ */
 function write(directory: string, holder: string, { certificate, key }: Issued): string[] {
   const files = filesOf(directory, holder);
   for (const [file, text] of [

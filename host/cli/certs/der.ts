@@ -34,7 +34,7 @@ export const octetString = (bytes: Uint8Array) => encode(TAG.octetString, bytes)
 export const bitString = (bytes: Uint8Array, unusedBits = 0) => encode(TAG.bitString, Buffer.of(unusedBits), bytes);
 export const utf8 = (text: string) => encode(TAG.utf8, Buffer.from(text));
 export const yes = () => encode(TAG.boolean, Buffer.of(0xff));
-/** A constructed value in brackets, as ASN.1 writes it. */
+/** A constructed value with a context-specific tag, which ASN.1 writes as `[number]`. */
 export const tagged = (number: number, ...items: readonly Uint8Array[]) => encode(0xa0 | number, ...items);
 
 /** A number that is not negative, from its bytes, the highest first and not 0. */

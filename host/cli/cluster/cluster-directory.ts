@@ -24,7 +24,7 @@ const FIRST_RAFT_PORT = 8201;
 
 const portSchema = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65535));
 const planSchema = v.object({
-  /** 0x and hexadecimal digits. */
+  /** The cluster's id, as 0x and hexadecimal digits. */
   cluster: v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/)),
   nodes: v.pipe(v.array(v.object({ id: v.number(), raft: portSchema, http: portSchema })), v.minLength(1)),
 });
@@ -103,11 +103,11 @@ export async function settlePlan(options: ClusterDirectoryOptions): Promise<Clus
 interface PortRequest {
   readonly what: string;
   readonly flag: string;
-  /** The first of a row; undefined for any. */
+  /** The first of the consecutive ports that the user has asked for; undefined if any will do. */
   readonly asked: number | undefined;
   /** The ports of the last run. */
   readonly last: readonly number[] | undefined;
-  /** Where to search from. */
+  /** The port at which the search for free ones begins. */
   readonly first: number;
   readonly count: number;
   /** Ports that are already assigned. */

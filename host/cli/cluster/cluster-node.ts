@@ -19,9 +19,9 @@ export interface ClusterNodeOptions {
   /** Arguments of the metalraft command. */
   readonly args: readonly string[];
   readonly logFile: string;
-  /** Something about this node has changed. */
+  /** Is called when the node's process has reported a change. */
   readonly onReport: () => void;
-  /** Its process has ended. */
+  /** Is called when the node's process has ended. */
   readonly onEnd: () => void;
 }
 

@@ -16,7 +16,7 @@ export interface ClusterRunOptions {
   readonly plan: ClusterPlan;
   /** Further flags for each `serve`. */
   readonly flags: readonly string[];
-  /** Another node leads. */
+  /** Is called when the leader changes. */
   readonly onLeader: (leader: number, term: number) => void;
 }
 
@@ -169,7 +169,7 @@ function serveArguments({ directory, plan, flags }: ClusterRunOptions, id: numbe
   return ["serve", ...own, ...members, ...moved, ...flags];
 }
 
-/** The command line for a shell. */
+/** The shell command that starts one of the nodes again. */
 function startAgain(options: ClusterRunOptions, id: number): string {
   const words = ["node", relative(process.cwd(), MAIN), ...serveArguments(options, id)];
   return words.map(shellWord).join(" ");

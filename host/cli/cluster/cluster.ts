@@ -16,9 +16,9 @@ import { onStopSignals, type StopRequest } from "../process/stop-signals.js";
 import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-directory.js";
 import { ClusterRun } from "./cluster-run.js";
 
-/** As many as the capacity plan of `serve` allows. */
+/** The most nodes that the capacity plan of `serve` allows. */
 const MAX_NODES = 9;
-/** They are made anew with every start. */
+/** How long the cluster's certificates are valid. Every start makes new ones. */
 const CERTIFICATE_DAYS = 365;
 
 const EXAMPLES = `

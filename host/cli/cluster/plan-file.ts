@@ -7,6 +7,7 @@ import { readIfThere } from "../../base/text-file.js";
 import { UsageError } from "../process/output.js";
 
 /**
+ * Reads and checks the JSON file that describes a data directory's cluster.
  * @param worth what would be lost with the file, for the error
  * @returns undefined if there is no such file
  * @throws {UsageError} if it is damaged

@@ -4,11 +4,15 @@ import { isMap, isScalar, isSeq, LineCounter, parseDocument } from "#included/ya
 import { readTextFile } from "../../base/text-file.js";
 import { UsageError } from "../process/output.js";
 
-/** Unquoted, these mean "no value" in YAML and JSON, and must not become a directory's or a cluster's name. */
+/**
+ * The words that mean "no value" in YAML and JSON when unquoted. They must not become a directory's or a cluster's
+ * name.
+ */
 const NULL = /^(null|Null|NULL|~)$/;
 const FORM = 'write a line for each flag, such as "data: data/1"';
 
 /**
+ * Reads the file of `--config`.
  * @param names of all flags, without dashes
  * @param repeatable the flags that take a list
  * @returns by flag, its values and the line in which they stand
@@ -40,12 +44,12 @@ export function readConfigFile(file: string, names: readonly string[], repeatabl
   return settings;
 }
 
-/** Text copied from a web page has no-break spaces in its indentation, and after colons and dashes. */
+/** Replaces the no-break spaces that text from a web page has in its indentation, and after colons and dashes. */
 function withPlainSpaces(text: string): string {
   return text.replace(/^[ \u00a0]*(?:-|"?[\w-]+"?:)?[ \u00a0]*/gm, (start) => start.replaceAll("\u00a0", " "));
 }
 
-/** `election-timeout`, `election_timeout` and `electionTimeout` are one name. */
+/** Normalizes a flag's name, so that `election-timeout`, `election_timeout` and `electionTimeout` are equal. */
 function plain(name: string): string {
   return name.replace(/[-_]/g, "").toLowerCase();
 }

@@ -10,7 +10,7 @@ import { UsageError } from "../process/output.js";
 /** The values of a flag, one for each time that it is given. */
 interface Setting {
   readonly values: readonly string[];
-  /** Their source, for errors. */
+  /** The variable or file that the values came from, for errors. */
   readonly source: string;
 }
 
@@ -20,7 +20,7 @@ export type Settings = ReadonlyMap<string, Setting>;
 const CONFIG = "config";
 /** Flags that may be given several times. In the environment, white space separates their values. */
 const REPEATABLE = ["member", "join"];
-/** Its variable belongs to METALRAFT_USER alone (user-flags.ts). */
+/** The flag whose variable applies only to the user in METALRAFT_USER (user-flags.ts). */
 const PASSWORD_FILE = "password-file";
 const SWITCH = new Map([
   ...["true", "yes", "on", "1"].map((text) => [text, true] as const),
@@ -98,7 +98,7 @@ async function settingsIn(file: string, names: readonly string[]): Promise<Setti
   return readConfigFile(file, names, REPEATABLE);
 }
 
-/** `--explorer` and `--no-explorer` are one setting. */
+/** The name of an option's setting, which `--explorer` and `--no-explorer` share. */
 function nameOf(option: Option): string {
   return option.negate ? option.name().replace(/^no-/, "") : option.name();
 }

@@ -90,7 +90,7 @@ export function address(text: string): SocketAddress {
 
 /** The address of an HTTP service. */
 export interface ServiceAddress extends SocketAddress {
-  /** It was written with https://, so nothing may go there without TLS. */
+  /** Set if the address was written with https://, so that nothing may go there without TLS. */
   readonly isSecure?: true;
 }
 

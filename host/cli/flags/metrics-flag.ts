@@ -5,11 +5,11 @@ import type { SocketAddress } from "../../transport/address.js";
 import { address } from "./flags.js";
 
 export interface MetricsFlags {
-  /** False: there is none, whatever the directory says. */
+  /** The address of the metrics' port. False turns it off, whatever the data directory has recorded. */
   readonly metrics?: SocketAddress | false;
 }
 
-/** Adds the flags to a command. */
+/** Adds the flags for the metrics' port to a command. */
 export function addMetricsFlags(command: Command): Command {
   return command
     .option(

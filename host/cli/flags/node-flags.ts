@@ -10,7 +10,7 @@ import { addTracingFlags, type TracingFlags, tracingArguments } from "./tracing-
 
 /** An hour: the longest time that the core accepts. */
 const MAX_TIME_MS = 3_600_000;
-/** The longest of the plan's whole numbers. */
+/** The largest whole number that a capacity plan holds. */
 const MAX_NUMBER = 0xffffffff;
 
 export interface NodeFlags extends GivenTuning, TracingFlags {
@@ -21,7 +21,7 @@ export interface NodeFlags extends GivenTuning, TracingFlags {
   readonly statusWithoutQuorum?: boolean;
 }
 
-/** Adds the flags to a command. */
+/** Adds the flags for a node's behaviour to a command. */
 export function addNodeFlags(command: Command): Command {
   const { electionTimeout, electionJitter, heartbeat, keepEntries, leaseDrift, quiesceRounds } = DEFAULT_TUNING;
   const number = wholeNumber(0, MAX_NUMBER);

@@ -15,7 +15,7 @@ export interface TlsFlags {
   readonly ca?: string;
 }
 
-/** Adds the flags to a command. */
+/** Adds the flags for TLS to a command. */
 export function addTlsFlags(command: Command): Command {
   return command
     .addOption(

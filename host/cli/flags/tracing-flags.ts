@@ -8,12 +8,12 @@ import { packageVersion, UsageError } from "../process/output.js";
 import { collectorUrl, share } from "./flags.js";
 
 export interface TracingFlags {
-  /** The collector; false: none, whatever the directory says. */
+  /** The collector's URL. False turns tracing off, whatever the data directory has recorded. */
   readonly otlp?: string | false;
   readonly otlpRatio?: number;
 }
 
-/** Adds the flags to a command. */
+/** Adds the flags for tracing to a command. */
 export function addTracingFlags(command: Command): Command {
   return command
     .option(
@@ -41,7 +41,7 @@ export function checkTracingFlags({ otlp, otlpRatio }: TracingFlags): void {
   throw new UsageError("--otlp-ratio needs --otlp: it says where the traces go");
 }
 
-/** Undefined if no traces are wanted. */
+/** Loads and starts tracing as the flags say; undefined if they name no collector. */
 export async function openTracing(
   { otlp, otlpRatio }: TracingFlags,
   { cluster, id }: { readonly cluster: bigint; readonly id: number },

@@ -35,7 +35,10 @@ const BARE_UNITS: readonly (readonly [flag: RegExp, quantity: Quantity, unit: st
   [/<MiB>$/, SIZE, "MiB"],
 ];
 
-/** Of a bare number: a second is no short fraction of a minute. */
+/**
+ * The decimals to which a value is rounded once it is converted to its flag's unit. A second, for example, is no short
+ * fraction of a minute.
+ */
 const MAX_DECIMALS = 6;
 
 const TERM = /(\d{1,16}(?:\.\d{1,16})?) ?([a-z]+)/gi;

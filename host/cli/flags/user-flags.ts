@@ -17,7 +17,7 @@ export interface UserFlags {
 
 export { authorization, type Login } from "../../client/admin-client.js";
 
-/** Adds the flags to a command. */
+/** Adds the flags for a user and a password to a command. */
 export function addUserFlags(command: Command): Command {
   return command
     .addOption(
@@ -46,8 +46,8 @@ export async function loginOf({ passwordFile, user }: UserFlags): Promise<Login 
 }
 
 /**
- * A user, whose password is asked for if it stands neither after the name nor in a file.
- * @param flags that say so
+ * Reads a user's name and password. It asks for the password if that stands neither after the name nor in a file.
+ * @param flags the names of the flags, for messages
  * @throws {UsageError} when there is no password
  */
 export async function readLogin(

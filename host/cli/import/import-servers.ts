@@ -48,7 +48,7 @@ export function describeError(server: NamedServer, { message }: RpcError): strin
 }
 
 /**
- * Does something with a server.
+ * Runs a request to one of the servers.
  * @throws {UsageError} that names it
  */
 export async function ask<T>(server: NamedServer, act: () => Promise<T>): Promise<T> {
@@ -60,7 +60,7 @@ export async function ask<T>(server: NamedServer, act: () => Promise<T>): Promis
 }
 
 /**
- * The same, repeated while the node cannot serve, as just after its start.
+ * Like {@link ask}, but repeats the request while the node cannot serve, as just after its start.
  * @param timeout in ms
  */
 export function askOnceServing<T>(server: NamedServer, timeout: number, act: () => Promise<T>): Promise<T> {

@@ -24,7 +24,7 @@ Examples:
 All keys are as they were at one moment, with their values and leases. Revisions begin anew. What is written to etcd later is
 not copied: stop its clients first.`;
 
-/** ms between two words about progress. */
+/** The ms between two lines of progress. */
 const PROGRESS_MS = 2000;
 
 interface ImportFlags extends AdminFlags {
@@ -120,7 +120,10 @@ function urlOf(text: string): string {
   throw new UsageError(`${JSON.stringify(text)} is not the address of an etcd server: write http://host:port`);
 }
 
-/** @throws {UsageError} if the flags contradict the address, or each other */
+/**
+ * The TLS settings for the etcd from which the keys come.
+ * @throws {UsageError} if the flags contradict the address, or each other
+ */
 function sourceTls(url: string, { fromCa, fromCert, fromKey }: ImportFlags) {
   const files = { "--from-ca": fromCa, "--from-cert": fromCert, "--from-key": fromKey };
   const [given] = Object.entries(files).find(([, file]) => file !== undefined) ?? [];
@@ -133,7 +136,7 @@ function sourceTls(url: string, { fromCa, fromCert, fromKey }: ImportFlags) {
   return { ...fileAs("ca", fromCa), ...fileAs("cert", fromCert), ...fileAs("key", fromKey) };
 }
 
-/** "name:password" */
+/** The login for the etcd from which the keys come, as "name:password". */
 async function sourceLogin({ fromPasswordFile, fromUser }: ImportFlags): Promise<string | undefined> {
   if (fromUser === undefined) return undefined;
   const flags = { user: "--from-user", passwordFile: "--from-password-file" };

@@ -9,7 +9,10 @@ import type { SnapshotFile } from "../../storage/snapshot/file.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 
-/** @param flag a given flag that needs a data directory */
+/**
+ * Checks a whole backup, and prints whose state it holds.
+ * @param flag a given flag that needs a data directory
+ */
 export async function inspectBackup(file: string, asJson: boolean, flag: string | undefined): Promise<void> {
   const backup = openAnyBackup(file);
   try {

@@ -15,10 +15,13 @@ import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
 /** The commands that are listed by default. */
 export const LISTED_COMMANDS = 50;
 
-/** Undefined for an entry without a command. */
+/** A decoded command; undefined for an entry without a command. */
 type Decoded = Omit<ListedCommand, "index"> | undefined;
 
-/** @param from undefined for the last ones */
+/**
+ * Lists the commands in a stopped member's log, up to the index `until`.
+ * @param from the first index; undefined for the last commands
+ */
 export function listCommands(stored: DirectoryReader, from: number | undefined, until: number): ListedCommand[] {
   const found: ListedCommand[] = [];
   for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
@@ -57,7 +60,7 @@ function storeCommand(bytes: Uint8Array): Decoded {
   return { name: kind, input: kind === "rules" ? undefined : withText(fields) };
 }
 
-/** Keys and values are bytes, and most are text. */
+/** Replaces the bytes in a value with text wherever they are UTF-8, as most keys and values are. */
 function withText(value: unknown): unknown {
   if (value instanceof Uint8Array) return isUtf8(value) ? Buffer.from(value).toString() : value;
   if (Array.isArray(value)) return value.map(withText);
@@ -70,7 +73,10 @@ export function commandLine(command: ListedCommand): string {
   return `  ${command.index}  ${time}${callText(command)}`;
 }
 
-/** Inputs, callers and errors may hold a stranger's text. */
+/**
+ * A command as a line for a terminal. Control characters are escaped, because inputs, callers and errors may hold
+ * untrusted text.
+ */
 export function callText(command: ListedCommand): string {
   const brief = (value: unknown) =>
     escapeControls(

@@ -68,7 +68,10 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
   if ((found?.failure ?? found?.missing ?? found?.difference) !== undefined) process.exitCode = 1;
 }
 
-/** It comes before the replay, which the same command may end. */
+/**
+ * Reports the command that was running when the member's process ended. This comes before the replay, which the same
+ * command may end.
+ */
 function tellInterruption({ bases, directory, record }: DirectoryReader, until: number): void {
   const { index = 0, name } = new ProgressFile(directory, new NodeFileSystem()).found ?? {};
   if (

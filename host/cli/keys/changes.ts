@@ -59,12 +59,15 @@ export async function* changesOf(
 }
 
 interface Step {
-  /** There are no further changes up to this one. */
+  /** The revision up to which all changes have been delivered. */
   readonly revision: number;
   readonly changes: readonly Change[];
 }
 
-/** Ends with the connection. Changes of an incomplete revision are dropped, because they will be sent again. */
+/**
+ * Parses a watch's response until its connection ends. Changes of an incomplete revision are dropped, because they will
+ * be sent again.
+ */
 async function* stepsOf(response: IncomingMessage): AsyncGenerator<Step> {
   let changes: Change[] = [];
   for await (const { data, event, id } of eventsOf(withoutError(response))) {

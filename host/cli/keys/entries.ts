@@ -5,7 +5,7 @@ import type { EntryJson } from "../../server/api/v1/entry-json.js";
 
 const revision = v.pipe(v.number(), v.safeInteger());
 
-/** See entry-json.ts; `satisfies` holds both together. */
+/** A key with its value, as the server sends it. `satisfies` keeps this schema in line with entry-json.ts. */
 export const entrySchema = v.object({
   key: v.exactOptional(v.string()),
   keyBase64: v.exactOptional(v.string()),
@@ -33,7 +33,7 @@ export function valueIn({ base64 = "", value }: EntryJson): Buffer {
   return value === undefined ? Buffer.from(base64, "base64") : Buffer.from(value);
 }
 
-/** Each on a line of its own. */
+/** Joins byte strings, with a line feed after each. */
 export function linesOf(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat(parts.flatMap((part) => [part, END_OF_LINE]));
 }

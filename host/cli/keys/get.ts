@@ -73,13 +73,15 @@ async function getOne(client: KeyClient, key: string, flags: GetFlags): Promise<
   else await show(valueIn(entry));
 }
 
-/** The bytes as they are, so that a file gets nothing else; on a terminal the prompt begins on its own line. */
+/**
+ * Prints a value's bytes unchanged. Only a terminal gets a final line feed, so that the prompt begins on its own line.
+ */
 async function show(value: Buffer): Promise<void> {
   await write(value);
   if (process.stdout.isTTY && value.at(-1) !== "\n".charCodeAt(0)) await write("\n");
 }
 
-/** Page by page, all as of one revision. */
+/** Prints the keys with a prefix. It reads them page by page, all as of one revision. */
 async function getAll(client: KeyClient, prefix: string, flags: GetFlags): Promise<void> {
   const { json = false, keysOnly = false, limit = Number.POSITIVE_INFINITY } = flags;
   let query = { ...rangeQuery(prefix, true), ...optionsOf(flags) };

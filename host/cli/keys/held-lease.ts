@@ -22,7 +22,7 @@ export class HeldLease {
   private constructor(
     private readonly client: KeyClient,
     readonly id: string,
-    /** In ms. */
+    /** The lease's time to live, in ms. */
     private readonly ttl: number,
     askedAt: number,
   ) {
@@ -37,7 +37,7 @@ export class HeldLease {
     return new HeldLease(client, lease.id, lease.ttl * 1000, askedAt);
   }
 
-  /** ms that are left at least. */
+  /** The ms for which the lease lasts at least. */
   get left(): number {
     return Math.max(0, this.#until - performance.now());
   }

@@ -18,7 +18,7 @@ Example:
 
 The key is deleted 30 seconds after the last renewal, or by metalraft lease revoke.`;
 
-/** The most that the cluster accepts. */
+/** The longest time to live that the cluster accepts, in seconds. */
 const MAX_TTL_S = 9_000_000_000;
 /** A lease is renewed so many times per TTL. */
 const RENEWALS = 3;

@@ -12,7 +12,7 @@ const detailsSchema = v.object({ ...leaseSchema.entries, granted: seconds, keys:
 export type LeaseDetails = v.InferOutput<typeof detailsSchema>;
 const listSchema = v.object({ leases: v.array(v.string()) });
 
-/** If its response is lost, another lease is granted, and the first one ends by itself. */
+/** Asks for a new lease. If the response is lost, another lease is granted, and the first one expires by itself. */
 export function grantLease(client: KeyClient, ttl: number): Promise<Lease> {
   const headers = { "content-type": "application/json" };
   const body = JSON.stringify({ ttl });

@@ -83,7 +83,9 @@ async function runLock(
   }
 }
 
-/** A signal while it waits ends this process, which leaves the line first. */
+/**
+ * Waits for the lock. A signal meanwhile releases the lease, which leaves the wait queue, and then ends this process.
+ */
 async function untilSignalled(lease: HeldLease, held: Promise<HeldLock>): Promise<HeldLock> {
   const end = (signal: NodeJS.Signals) => {
     const leave = () => process.exit(statusOf(signal));

@@ -86,7 +86,9 @@ async function contentOf(value: string | undefined, file: string | undefined): P
   return file === undefined ? standardInput("the value") : readFile(file);
 }
 
-/** As clusters with boards, and members of earlier releases, can: they have no revisions. */
+/**
+ * Puts a key without a transaction, for clusters with boards and members of earlier releases, which have no revisions.
+ */
 async function putSimply(client: KeyClient, key: string, body: Uint8Array, ifAbsent: boolean): Promise<number> {
   const path = `${KEY_PREFIX}${encodeURIComponent(key)}`;
   const headers = ifAbsent ? { "if-none-match": "*" } : {};

@@ -14,7 +14,7 @@ const resultSchema = v.union([
 const responseSchema = v.object({ revision: v.number(), succeeded: v.boolean(), results: v.array(resultSchema) });
 export type TxnResponse = v.InferOutput<typeof responseSchema>;
 
-/** The kind of error if the node that answers knows no such transactions. */
+/** The kind of the error that is thrown if the responding node is too old for a transaction with an "else". */
 export const EARLIER_RELEASE = "earlier release";
 /** How nodes of the first release refuse an "else". */
 const FIRST_RELEASE = /^else: Invalid key/;

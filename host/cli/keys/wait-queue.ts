@@ -48,7 +48,10 @@ export async function acquire(
   }
 }
 
-/** @returns the revision that created the key, however often it is asked for. */
+/**
+ * Joins a lock's wait queue under a key. A repeated call keeps its position.
+ * @returns the revision that created the key
+ */
 async function standInLine(client: KeyClient, key: string, lease: string): Promise<number> {
   const asked = {
     compare: [{ key, absent: true }],

@@ -30,7 +30,7 @@ const EXAMPLE = "firmware/ports/esp-idf";
 const SOURCE = `${EXAMPLE}/components/metalraft`;
 const PORTABLE = "aead base cmake console core engine flash frame include kv net node settings wasm".split(" ");
 const TRANSLATOR = "host/tools/firmware/firmware-wasm2c.mjs";
-/** From the bundled command, the sources, and dist/. */
+/** The package's root, as seen from the bundled command, from the sources, and from dist/. */
 const PACKAGE_ROOTS = ["../../", "../../../", "../../../../"];
 const MANIFEST = "idf_component.yml";
 /** The manifest's last dependency. */
@@ -45,9 +45,9 @@ export interface ComponentOptions {
   readonly engine: ComponentEngine | undefined;
   /** The first engine to try for a new component. Default: WAMR. */
   readonly firstEngine?: ComponentEngine;
-  /** The one that the settings of the component's project give WAMR. */
+  /** The interpreter that the settings of the component's project give WAMR. */
   readonly interpreter: Interpreter;
-  /** The project's pool, if that stays. Then the engine stays too. */
+  /** The project's memory pool, if its size is to stay. The engine then stays too. */
   readonly keptPool?: Pool | undefined;
   /** Whether the caller knows what the cluster runs. Replacing another machine then needs no warning. */
   readonly knowsCluster?: boolean;
@@ -79,7 +79,10 @@ export function machinesIn(directory: string): string[] {
   return namesIn(machines).flatMap((name) => (name.endsWith(".wasm") ? [join(machines, name)] : []));
 }
 
-/** @param engine the result if the directory has no component */
+/**
+ * Reads which engine the component in a directory has.
+ * @param engine the result if the directory has no component
+ */
 export function choiceIn(directory: string, engine: ComponentEngine = "wamr"): EngineChoice {
   const kconfig = join(directory, "Kconfig");
   return existsSync(kconfig) ? readChoice(readFileSync(kconfig, "utf8")) : { engine, isFixed: false };

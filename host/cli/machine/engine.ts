@@ -3,7 +3,7 @@
 import type { MachineFile } from "../../wasm-machine/file.js";
 import { chipsTooSmall, type Engine, type Interpreter } from "./ram.js";
 
-/** Each takes less RAM than the one before. */
+/** The engines of an ESP-IDF component. Each takes less RAM than the one before. */
 export const COMPONENT_ENGINES = ["wamr", "hybrid", "wasm2c"] as const;
 
 export type ComponentEngine = (typeof COMPONENT_ENGINES)[number];
@@ -19,28 +19,31 @@ const settingOf = (name: string) =>
   new RegExp(String.raw`(config METALRAFT_ENGINE_${name}\s+bool)( ".*")?(\s+(?:depends on .*\s+)?default )([yn])`);
 const [WASM2C, HYBRID] = [settingOf("WASM2C"), settingOf("HYBRID")];
 
-/** WAMR's default is its fast interpreter. */
+/** The exact engine of a component: for WAMR that is its interpreter, by default the fast one. */
 export const engineWith = (engine: ComponentEngine, interpreter: Interpreter = "fast"): Engine =>
   engine === "wamr" ? interpreter : engine;
 
 export const unfitChips = (file: MachineFile, engine: ComponentEngine, interpreter?: Interpreter) =>
   chipsTooSmall(file, engineWith(engine, interpreter));
 
-/** @param kconfig of a component; empty if there is none */
+/** Reads the engine from the text of a component's Kconfig, which is empty if there is no component. */
 export function readChoice(kconfig: string): EngineChoice {
   const [compiled, hybrid] = [WASM2C.exec(kconfig), HYBRID.exec(kconfig)];
   const interpreting = hybrid?.[4] === "y" ? "hybrid" : "wamr";
   return { engine: compiled?.[4] === "y" ? "wasm2c" : interpreting, isFixed: !!compiled && compiled[2] === undefined };
 }
 
-/** A setting without a prompt ignores the value in an existing sdkconfig. */
+/**
+ * Records the engine in the text of a Kconfig. A fixed choice loses its prompt, and so ignores the value in an existing
+ * sdkconfig.
+ */
 export function writeChoice(kconfig: string, { engine, isFixed }: EngineChoice): string {
   return kconfig
     .replace(WASM2C, `$1${isFixed ? "" : "$2"}$3${engine === "wasm2c" ? "y" : "n"}`)
     .replace(HYBRID, `$1$3${engine === "hybrid" ? "y" : "n"}`);
 }
 
-/** Without a wanted engine, it is the first that fits every chip, from the earlier one on. */
+/** Chooses a component's engine: the wanted one, or else the first that fits every chip, from the earlier one on. */
 export function chooseEngine(
   file: MachineFile,
   earlier: EngineChoice,

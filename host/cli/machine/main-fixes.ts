@@ -3,7 +3,10 @@
 import { join } from "node:path";
 import { readIfThere } from "../../base/text-file.js";
 
-/** A fix is recognized by a name that came with it, which survives the user's own edits. Add a row for each new one. */
+/**
+ * The fixes of the example's `main/`. Each is recognized by a name that came with it, which survives the user's own
+ * edits. Add a row for each new fix.
+ */
 const FIXES = [
   { file: "pins.c", name: "metalraft_replica_is_time_settled", fault: "an output can come on again after a power cut" },
   { file: "pins.c", name: "closed_ticks", fault: "mains noise can count as a press" },
@@ -13,7 +16,7 @@ const FIXES = [
 
 const HINT = "rename main to main.old, run this again, and copy your own edits into the new main";
 
-/** @returns a warning if the directory is older than the example's */
+/** Returns a warning if a project's `main/` lacks fixes that the example has. */
 export function checkMain(directory: string): string[] {
   // A C file may have comments in any encoding.
   const textOf = (file: string) => new TextDecoder().decode(readIfThere(join(directory, file)));

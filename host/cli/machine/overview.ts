@@ -11,7 +11,9 @@ import type { AccessPolicy } from "../../server/replica/access.js";
 import type { Call } from "../../wasm-machine/schema.js";
 import type { TypedMachine } from "../../wasm-machine/wasm-machine.js";
 
-/** From the sources, and from dist/. host/tools/bundle.mjs writes the files. */
+/**
+ * The directory of the page's files, which host/tools/bundle.mjs writes. It is found from the sources and from dist/.
+ */
 const FILES = new URL(`${import.meta.url.endsWith(".ts") ? "" : "../"}../../../build/program/`, import.meta.url);
 const PAGE = [
   ["/", "page.html", "text/html"],
@@ -23,7 +25,7 @@ const POLICY = "default-src 'self'; img-src data:; frame-ancestors 'none'";
 const WAIT_MS = 2000;
 
 const TEXT = [{ name: "", type: "text255" }] as const;
-/** A machine of interface 1 takes and gives texts. */
+/** The two calls of a machine of interface 1, which take and return texts. */
 const TEXT_CALLS: readonly Call[] = [
   { kind: "command", name: "apply", parameters: TEXT, results: TEXT },
   { kind: "query", name: "query", parameters: TEXT, results: TEXT },
@@ -39,7 +41,7 @@ export interface MemberView {
 export interface Overview {
   readonly name: string;
   readonly version: number;
-  /** With `?after=` and this index, the response waits for a change. */
+  /** The index of the last applied entry. A request with `?after=` and this index waits for a change. */
   readonly applied: number;
   readonly unreadyReason: string | undefined;
   /** The calls that need a form. */
@@ -49,7 +51,10 @@ export interface Overview {
   readonly members: readonly MemberView[];
 }
 
-/** @param name the machine's, for the title */
+/**
+ * The routes of a machine's page.
+ * @param name the machine's name, for the page's title
+ */
 export function pageRoutes(member: BoardMember<TypedMachine>, name: string, policy: AccessPolicy): Route[] {
   const members = new MemberPoll(member);
   const overview = async ({ caller, signal, target }: RequestContext) => {

@@ -5,8 +5,8 @@ import { broadcastOf, WILDCARDS } from "../../boards/discovery.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
 /**
- * A wildcard stands for this computer's address in the boards' network, where a phone most likely is. If it has none there, all of its
- * addresses are listed.
+ * The URLs at which other devices reach a port. A wildcard stands for this computer's address in the boards' network,
+ * where a phone most likely is. If it has none there, all of its addresses are listed.
  * @param boards the hosts of the boards
  */
 export function pageUrls(

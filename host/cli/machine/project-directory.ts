@@ -20,7 +20,7 @@ export const ProjectFile = {
   CLUSTER: "sdkconfig.cluster",
   /** Presets: the Wi-Fi network and the key. */
   SECRETS: "sdkconfig.secrets",
-  /** ESP-IDF writes this from the presets once. From then on, it overrides them. */
+  /** ESP-IDF's own settings. It writes them once from the presets, and from then on they override the presets. */
   SDKCONFIG: "sdkconfig",
   COMPONENT: "components/metalraft",
   /** The machine that the cluster ran when `machine serve` last saw it. */
@@ -173,7 +173,7 @@ export class Project {
     return createHmac("sha256", key).update(`metalraft ${purpose} token`).digest("hex").slice(0, TOKEN_DIGITS[purpose]);
   }
 
-  /** Later files override earlier ones. */
+  /** The paths of the presets and of `sdkconfig`. Later files override earlier ones. */
   #configFiles(): string[] {
     return [...PRESET_FILES, ProjectFile.SDKCONFIG].map((file) => this.path(file));
   }

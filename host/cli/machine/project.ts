@@ -23,16 +23,19 @@ import { chipsTooSmall, type Engine, type Interpreter } from "./ram.js";
 import { describeRoom, type Pool, projectPool, roomOf } from "./room.js";
 import { readSettings, type Settings, textIfThere, unsupportedPartOf } from "./sdkconfig.js";
 
-/** Kconfig's integers have 31 bits, and 1 is the id of every cluster that has chosen none. */
+/**
+ * The range from which a cluster's id is drawn. Kconfig's integers have 31 bits, and 1 is the id of every cluster that
+ * has chosen none.
+ */
 const CLUSTER_IDS = [2, 2 ** 31] as const;
 const KEY_BYTES = 32;
-/** By the name of the console's setting. */
+/** The Wi-Fi name and password, each under the name of its setting in the console. */
 const WIFI_TEXTS = {
   wifi: { title: "the Wi-Fi name", flag: "--wifi", maxBytes: 32 },
   password: { title: "the Wi-Fi password", flag: "--wifi-password", maxBytes: 64 },
 } as const;
 
-/** ESP-IDF copies the secrets into its sdkconfig and its build directory. */
+/** The patterns for .gitignore. ESP-IDF copies the secrets into its sdkconfig and its build directory. */
 const IGNORED = [
   ProjectFile.SECRETS,
   ProjectFile.SDKCONFIG,
@@ -80,7 +83,7 @@ export function projectCommand(): Command {
     .action(runProject);
 }
 
-/** Nothing is written until the source has compiled and all questions are answered. */
+/** Creates or updates a project. Nothing is written until the source has compiled and all questions are answered. */
 async function runProject(source: string, directory: string, flags: ProjectFlags): Promise<void> {
   const project = new Project(directory);
   const isNew = !project.exists;
@@ -150,7 +153,10 @@ function writeBuildFiles(project: Project, name: string): void {
   project.configure("CLUSTER", { CLUSTER_ID: randomInt(...CLUSTER_IDS) });
 }
 
-/** @returns the settings that change */
+/**
+ * Takes the Wi-Fi network from the flags, or asks for it.
+ * @returns the settings that change
+ */
 async function askForWifi(project: Project, { wifi, wifiPassword }: ProjectFlags): Promise<Settings> {
   const hint = "give --wifi and --wifi-password";
   const known = project.setting("WIFI_SSID");
@@ -173,7 +179,10 @@ function checkWifiText(setting: keyof typeof WIFI_TEXTS, text: string): void {
   );
 }
 
-/** Secrets that the file lacks come from `sdkconfig`, if that still has them. */
+/**
+ * Writes the project's file of secrets, and keeps it out of git. Secrets that the file lacks come from `sdkconfig`, if
+ * that still has them.
+ */
 function writeSecrets(project: Project, wifi: Settings): void {
   const gitignore = textIfThere(project.path(".gitignore"));
   const missing = IGNORED.filter((pattern) => !gitignore.split("\n").includes(pattern));
@@ -187,13 +196,13 @@ function writeSecrets(project: Project, wifi: Settings): void {
   project.configure("SECRETS", { ...Object.fromEntries(unstored), ...wifi });
 }
 
-/** A size that the project has set stays for as long as the machine fits it. */
+/** The pool whose size the project has set, as long as the machine fits it. */
 function fixedPoolFor(project: Project, file: MachineFile): Pool | undefined {
   const pool = project.number("POOL_KIB") ? project.poolWith(file) : undefined;
   return pool !== undefined && roomOf(file, pool) >= 0 ? pool : undefined;
 }
 
-/** For `--engine wamr`: the fast interpreter if it fits every chip, unless the project has made its choice. */
+/** Chooses WAMR's interpreter: the fast one if it fits every chip, unless the project has made its own choice. */
 function chooseInterpreter(project: Project, file: MachineFile): Interpreter {
   const fitsFast = (machine: MachineFile) => chipsTooSmall(machine, "fast").length === 0;
   const { imageMachine, pool } = project;

@@ -29,7 +29,10 @@ export type Interpreter = Extract<Engine, "fast" | "classic">;
 
 const ENGINES = Object.keys(TITLES) as Engine[];
 
-/** The static pool, and the linear memory beside it. Of a file that takes over, one module is open at a time. */
+/**
+ * The RAM that each engine needs with a machine: the static pool, and the linear memory beside it. Of a file with a
+ * previous machine, one module is open at a time.
+ */
 export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, { pool: number; heap: number }> {
   const largest = (size: (each: MachineFile) => number) => Math.max(size(file), size(file.previous ?? file));
   const section = (wanted: number) =>
@@ -51,7 +54,10 @@ export function ramOf(file: MachineFile): Record<Engine, number> {
   return Object.fromEntries(totals);
 }
 
-/** @param pool its bytes; by default the automatic size */
+/**
+ * The names of the chips that have too little RAM for a machine on an engine.
+ * @param pool the pool's size in bytes; by default the automatic size
+ */
 export function chipsTooSmall(file: MachineFile, engine: Engine, pool = needsOf(file)[engine].pool): string[] {
   const { heap } = needsOf(file)[engine];
   return CHIPS.filter((chip) => pool > chip.pool || pool + heap > chip.total).map(({ name }) => name);

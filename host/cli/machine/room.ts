@@ -6,7 +6,7 @@ import { type Engine, largestPool, needsOf } from "./ram.js";
 const KIB = 1024;
 /** A project's pool, if it includes linear memory. A plain ESP32 has static RAM for about 3 KiB more. */
 const PROJECT_POOL = 120 * KIB;
-/** The same beside a reserve, which takes its share of the heap. */
+/** A project's pool, if linear memory lies in a separate reserve, which takes its share of the heap. */
 const POOL_BESIDE_RESERVE = 110 * KIB;
 /** With less room than this in the usual pool, a project gets a reserve. */
 const MIN_ROOM = 8 * KIB;

@@ -11,15 +11,21 @@ export type Settings = Readonly<Record<string, string | number>>;
 export type Switches = Readonly<Record<string, boolean>>;
 
 const PREFIX = "CONFIG_METALRAFT_";
-/** Kconfig's numbers have at most ten digits, so a key without quotes is not one. */
+/**
+ * A line with one of MetalRaft's settings. Kconfig's numbers have at most ten digits, so a key without quotes does not
+ * match.
+ */
 const SETTING = new RegExp(String.raw`^${PREFIX}(\w+)=(?:"((?:[^"\\]|\\.)*)"|(-?\d{0,10}|[yn])$)`);
 /**
- * ESP-IDF copies each text into a CMake file and a C header, and escapes only quotes and backslashes. A control character, a malformed
- * reference to a CMake variable, or a C trigraph would stop its build.
+ * The parts of a text that would stop ESP-IDF's build: a control character, a malformed reference to a CMake variable,
+ * or a C trigraph. ESP-IDF copies each text into a CMake file and a C header, and escapes only quotes and backslashes.
  */
 const BREAKS_THE_BUILD = /[\p{Cc}\p{Zl}\p{Zp}]|\$\{(?![\w/.+-]*\})|\$[\w/.+-]+\{|\?\?[=/'()!<>-]/u;
 
-/** Also, ESP-IDF ignores a file's first line if an editor saves it with a byte order mark. */
+/**
+ * The first line of a file of presets. It is a comment, because ESP-IDF ignores that line if an editor saves the file
+ * with a byte order mark.
+ */
 const HEADING = "# Once the file sdkconfig exists, it overrides these settings: make each change there too.";
 
 export const textIfThere = (file: string) => (existsSync(file) ? readTextFile(file) : "");
@@ -28,7 +34,7 @@ export const textIfThere = (file: string) => (existsSync(file) ? readTextFile(fi
 export const unsupportedPartOf = (text: string) => BREAKS_THE_BUILD.exec(text)?.[0];
 
 /**
- * Later files override earlier ones. A missing file counts as empty.
+ * Reads MetalRaft's settings from some files. Later files override earlier ones, and a missing file counts as empty.
  * @throws {UsageError} for a malformed setting, which ESP-IDF would replace with its default
  */
 export function readSettings(...files: readonly string[]): Map<string, string> {
@@ -46,7 +52,10 @@ export function readSettings(...files: readonly string[]): Map<string, string> {
   return settings;
 }
 
-/** ESP-IDF 6 puts a comment above a value that the user has not chosen. */
+/**
+ * Matches the lines that set a symbol, with the comment that ESP-IDF 6 puts above a value which the user has not
+ * chosen.
+ */
 const linesOf = (symbol: string) =>
   new RegExp(String.raw`^(# default:\r?\n)?[ \t]*(${symbol}=.*|# ${symbol} is not set)`, "gm");
 
@@ -54,13 +63,13 @@ function withLine(text: string, symbol: string, line: string): string {
   return linesOf(symbol).test(text) ? text.replace(linesOf(symbol), () => line) : `${text.trimEnd()}\n${line}\n`;
 }
 
-/** @returns the value in the last of the files that has the switch */
+/** Reads a bool of Kconfig from the last of the files that has it. */
 export function readSwitch(name: string, ...files: readonly string[]): boolean | undefined {
   const lines = files.flatMap((file) => textIfThere(file).match(linesOf(`CONFIG_${name}`)) ?? []);
   return lines.at(-1)?.includes("=y");
 }
 
-/** A switch that is turned off gets no new line. */
+/** Sets bools of Kconfig in a file. Turning one off changes its existing lines, and adds none. */
 export function writeSwitches(file: string, switches: Switches): void {
   let text = textIfThere(file);
   for (const [name, isOn] of Object.entries(switches)) {

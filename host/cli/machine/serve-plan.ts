@@ -29,7 +29,10 @@ export interface ServeFlags {
 
 export type ServePlan = Readonly<ReturnType<typeof planServe>>;
 
-/** @throws {UsageError} if a setting is missing or unsafe */
+/**
+ * Works out the settings of `machine serve` from its flags, the project and the data directory.
+ * @throws {UsageError} if a setting is missing or unsafe
+ */
 export function planServe(given: string | undefined, flags: ServeFlags, project: Project | undefined) {
   const file = given ?? project?.imageMachine;
   const {

@@ -75,7 +75,10 @@ async function runServe(file: string | undefined, flags: ServeFlags): Promise<vo
   }
 }
 
-/** A removed member cannot go on from its log: it may have missed versions of the machine that nobody has any more. */
+/**
+ * Renames the data directory of a removed member. It cannot go on from its log, because it may have missed versions of
+ * the machine that nobody has any more.
+ */
 function setAside({ data, file, id, keyFile = file }: ServePlan): void {
   const removal = `member ${id} was removed from its cluster`;
   const aside = `${resolve(data)}.removed-${Date.now()}`;
@@ -151,7 +154,10 @@ async function startMember(plan: ServePlan, finish: (end: End) => void): Promise
   });
 }
 
-/** @returns the addresses of the boards that are being asked */
+/**
+ * Asks the boards to add this member. Without `--join`, it first searches for them.
+ * @returns the addresses of the boards that are being asked
+ */
 async function join(member: BoardMember<TypedMachine>, plan: ServePlan): Promise<string[]> {
   const { boardPort: port, cluster, id, udp } = plan;
   const contacts = plan.join ? [text(plan.join)] : await search({ cluster, id, host: udp.host, port });

@@ -5,8 +5,9 @@ import { listenError } from "../../server/net/listener.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
 /**
- * @param probed where the node will serve its health.
- * @returns what ends it
+ * Responds to Kubernetes' probes while the pod has no node: it is alive, and not ready.
+ * @param probed the addresses at which the node will serve its health
+ * @returns a function that stops these servers
  */
 export async function serveProbes(probed: readonly SocketAddress[]): Promise<() => Promise<void>> {
   const closing = await Promise.all(probed.map(listenAt));

@@ -51,11 +51,11 @@ export interface KubernetesAccess {
 interface ApiRequest {
   readonly kind: keyof typeof RESOURCES;
   readonly name: string;
-  /** "get" by default. */
+  /** The request's verb. Default: "get". */
   readonly verb?: "get" | "patch" | "delete";
   /** A JSON merge patch, or the operations of a JSON patch. */
   readonly patch?: object;
-  /** In ms. */
+  /** The request's time limit, in ms. */
   readonly timeout?: number | undefined;
 }
 
@@ -68,7 +68,7 @@ class ApiError extends Error {
   }
 }
 
-/** Undefined outside of Kubernetes, and in a pod without a service account. */
+/** The pod's access to Kubernetes' API; undefined outside of Kubernetes, and in a pod without a service account. */
 export async function findKubernetes(): Promise<KubernetesAccess | undefined> {
   const host = variable("KUBERNETES_SERVICE_HOST");
   const port = variable("KUBERNETES_SERVICE_PORT") ?? "443";
@@ -181,7 +181,7 @@ function warningOnce(log: Logger, message: string) {
   };
 }
 
-/** @returns the object. Rejects with a message for operators. */
+/** Sends a request to Kubernetes' API, and resolves with the object. Rejects with a message for operators. */
 async function send({ account, namespace, url }: KubernetesAccess, request: ApiRequest): Promise<unknown> {
   const { kind, name, patch, timeout = TIMEOUT_MS, verb = "get" } = request;
   const [group, resource, subresource] = RESOURCES[kind];

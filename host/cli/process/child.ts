@@ -7,9 +7,9 @@ import { UsageError } from "../process/output.js";
 
 /** Signals that are passed on. */
 const SIGNALS = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
-/** A terminal sends these to both processes. */
+/** The signals that a terminal sends to this process and to its child alike. */
 const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
-/** Shells add the signal's number to this. */
+/** The number that shells add to a signal's number to make an exit status. */
 const SIGNALLED = 128;
 
 /** The exit status that a shell reports for a program that a signal ended. */

@@ -30,7 +30,9 @@ export function isChosen(
   return [...execArgv, NODE_OPTIONS].some((option) => option.replaceAll("_", "-").includes(name));
 }
 
-/** For Node, when it starts a server. */
+/**
+ * Node's flags for a server's process: one thread for V8's background work, unless the operator has chosen a number.
+ */
 export function serverOptions(current: Pick<ProcessToReplace, "env" | "execArgv"> = process): string[] {
   return isChosen(THREADS.slice(2), current) ? [] : [`${THREADS}=1`];
 }

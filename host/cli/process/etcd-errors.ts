@@ -12,7 +12,7 @@ export interface WaysIn {
 }
 
 const PREFIX = /^etcdserver: /;
-/** Some name the key after it. */
+/** etcd's error for a missing permission, which may name the key in parentheses. */
 const DENIED = /^permission denied(?= \(|$)/;
 
 export function meaningOf(text: string, { needed, user }: WaysIn): string {

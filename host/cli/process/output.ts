@@ -8,7 +8,7 @@ import { sentence, UsageError } from "../../base/usage-error.js";
 
 export { sentence, UsageError };
 
-/** For commands that we print. In Windows PowerShell, `curl` is another command with other flags. */
+/** The name of curl in commands that are printed. In Windows PowerShell, `curl` is another command with other flags. */
 export const CURL = process.platform === "win32" ? "curl.exe" : "curl";
 
 /** Writes a line of results. */
@@ -34,7 +34,10 @@ export function sayFailure(error: unknown, asJson: boolean, explain = (message: 
   if (asJson) sayJson({ error: kind, message });
 }
 
-/** The reader may stop before the end, as `head` does; the command is carried out anyway. */
+/**
+ * Ignores a closed pipe on the output, so that the command is carried out even if its reader stops early, as `head`
+ * does.
+ */
 export function survivePipes(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on("error", (error) => {

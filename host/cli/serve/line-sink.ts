@@ -17,7 +17,7 @@ export type WriteSome = (bytes: Uint8Array, done: (error: Error | null, written:
 
 export interface LineSinkOptions {
   readonly writeSome: WriteSome;
-  /** There is room again after this many lines were dropped. */
+  /** Is called when there is room again, with the number of lines that were dropped. */
   readonly onDropped: (lines: number) => void;
 }
 

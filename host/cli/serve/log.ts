@@ -16,7 +16,11 @@ export interface NodeLog {
   end(): Promise<void>;
 }
 
-/** @param about is in every line, and so is what `now` returns when the line is written */
+/**
+ * Opens a node's log on standard error.
+ * @param about the fields of every line
+ * @param now returns further fields at the time when a line is written
+ */
 export function openLog(
   level: (typeof LOG_LEVELS)[number],
   about: Readonly<Record<string, unknown>>,
@@ -52,8 +56,10 @@ function writerOf(descriptor: number): WriteSome {
   return (bytes, done) => fs.write(own, bytes, (error, written) => done(error, written));
 }
 
-/** A terminal may be stopped (Ctrl-S). If it is opened again, the new descriptor can be told not to wait, without
- * affecting other users of the terminal. */
+/**
+ * Opens a terminal's descriptor again as non-blocking, because a terminal may be stopped (Ctrl-S). The new descriptor
+ * does not affect other users of the terminal.
+ */
 function reopened(descriptor: number): number {
   try {
     return fs.openSync(`/proc/self/fd/${descriptor}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);

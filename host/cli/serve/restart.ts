@@ -52,8 +52,8 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
 }
 
 /**
- * A node that spoke TLS never speaks without because a flag was forgotten. With --certs or --ca, all of it is said
- * anew: a missing --anonymous-clients then means none.
+ * The TLS settings that a restart takes from the last start, so that a forgotten flag never turns TLS off. With --certs
+ * or --ca it takes none: a missing --anonymous-clients then means no anonymous clients.
  */
 function tlsAgain({ anonymousClients, ca, cert, certs, key }: IdentityFlags, before: NodeStart["tls"]) {
   if (certs !== undefined || ca !== undefined || before === undefined) return {};
@@ -101,8 +101,10 @@ export function planStart(
   return { ...plan, ...goOnWith(initialMembers, plan.members), moved };
 }
 
-/** Until the first change, nothing but the directory says who the members are: a node that took others for them could lead without a
- * majority. Where they are, and their priorities, may be new. */
+/**
+ * The recorded initial members, with the addresses and priorities that the flags give now. The flags cannot change who
+ * they are: until the first change of members, a node that took others for them could lead without a majority.
+ */
 function goOnWith(initialMembers: readonly MemberFlag[], given: readonly MemberFlag[]) {
   const now = new Map(given.map((one) => [one.id, one]));
   const isSame =
@@ -111,13 +113,18 @@ function goOnWith(initialMembers: readonly MemberFlag[], given: readonly MemberF
   return { members, isOverruled: !isSame };
 }
 
-/** They may have the addresses of others by now, that have left. */
+/**
+ * Parses the recorded initial members one by one, so that equal addresses are accepted: one may have taken the address
+ * of another that has left.
+ */
 function initialMembersIn(members: readonly string[]): MemberFlag[] {
   return members.flatMap((text) => member(text));
 }
 
-/** How it was started the last time, at other addresses if flags say so; undefined when the flags say all of it anew.
- * @throws {UsageError} when the directory lacks it */
+/**
+ * The plan of the node's last start, at other addresses if flags say so; undefined if the flags give a whole new plan.
+ * @throws {UsageError} when the directory lacks it
+ */
 function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeRecord): ServePlan | undefined {
   const { bootstrap, http, join, listen, member: members } = flags;
   if (said === undefined || bootstrap === true || join !== undefined || members !== undefined) return undefined;

@@ -128,7 +128,10 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
   };
 }
 
-/** @returns the stopped node; undefined if the process was asked to stop before it had started. */
+/**
+ * Starts a node, and serves until the process is asked to stop or the node cannot continue.
+ * @returns the stopped node; undefined if the process was asked to stop before it had started.
+ */
 export async function serveUntilStopped(
   { describe, log, stopRequested }: ProcessContext,
   options: ServedOptions,

@@ -18,13 +18,13 @@ export const TRANSPORTS = ["tcp", "udp"] as const;
 
 /** Bytes of a board's store. */
 export const BOARD_STORE_BYTES = 4096;
-/** Its longest datagram. */
+/** A board's longest datagram. */
 export const BOARD_DATAGRAM_BYTES = UDP_FRAME_HEADER_BYTES + BOARD_CAPACITY.maxMessage;
-/** A plan's messages consist of whole words. */
+/** The longest message of a plan must be a multiple of this many bytes. */
 const WORD_BYTES = 8;
 const MAX_STORE_BYTES = 0xfffffffe;
 const MAX_CLUSTER = 2n ** 64n - 1n;
-/** An Append with a configuration of as many members as the plan allows. */
+/** The size of an Append with a configuration of as many members as the plan allows. */
 const MIN_MESSAGE_BYTES =
   MessageFormat.APPEND +
   EntryFrame.HEADER +
@@ -33,14 +33,17 @@ const MIN_MESSAGE_BYTES =
 
 export interface TransportFlags {
   readonly transport: (typeof TRANSPORTS)[number];
-  /** Undefined unless given, because they have no meaning over TCP. */
+  /**
+   * The flags for datagrams and boards, such as this one, are undefined unless given, because they have no meaning over
+   * TCP.
+   */
   readonly maxDatagram?: number;
   readonly storeBytes?: number;
   readonly datagramKey?: string;
   readonly unsealedToo?: boolean;
 }
 
-/** Adds the flags to a command that has --cluster. */
+/** Adds the flags for the transport and for boards to a command that has --cluster. */
 export function addTransportFlags(command: Command): Command {
   let cluster = "";
   command.on("option:cluster", (text: string) => {
@@ -91,7 +94,7 @@ type PlannedFlags = TransportFlags &
   Pick<NodeFlags, "leaseDrift" | "quiesceRounds" | "electionTimeout" | "electionJitter" | "heartbeat">;
 
 /**
- * Undefined for a cluster of servers.
+ * The settings of a node in a cluster with boards; undefined for a cluster of servers.
  * @throws {UsageError} if flags, members and boards do not fit together.
  */
 export function planBoards(flags: PlannedFlags, members: readonly MemberFlag[]): BoardPlan | undefined {

@@ -13,7 +13,10 @@ export interface ServeAddressFlags {
   readonly id: number;
   readonly member?: readonly MemberFlag[];
   readonly bootstrap?: boolean;
-  /** Empty over UDP, where the node responds to the address that a message came from. */
+  /**
+   * The HTTP addresses from `--join`. The list is empty over UDP, where the node responds to the address that a message
+   * came from.
+   */
   readonly join?: readonly ServiceAddress[];
   readonly listen?: SocketAddress;
   readonly http?: ServiceAddress;
@@ -31,7 +34,10 @@ export interface ServePlan {
   readonly http: ServiceAddress;
 }
 
-/** @throws {UsageError} if the flags contradict each other. */
+/**
+ * Works out a node's addresses and initial members from its flags.
+ * @throws {UsageError} if the flags contradict each other.
+ */
 export function planServe(flags: ServeAddressFlags): ServePlan {
   const { bootstrap = false, join = [], member: members = [] } = flags;
   const joins = flags.join !== undefined;

@@ -63,7 +63,7 @@ interface ServeFlags
     MetricsFlags,
     Omit<ServeAddressFlags, "id" | "join">,
     TransportFlags {
-  /** True: given without an address. */
+  /** The addresses of `--join`; true if the flag is given without one. */
   readonly join?: readonly ServiceAddress[] | true;
   readonly id?: number;
   readonly cluster?: bigint;

@@ -11,6 +11,7 @@ const WAYS_IN = { user: "--user", needed: "this takes the role root" };
 const NOT_LOGGED_IN = "user name is empty";
 
 /**
+ * Sends a request to the Auth API, and parses its response.
  * @param path what follows /v3/auth/
  * @param changes whether it changes something
  * @throws {UsageError} if it is refused, or no node answers

@@ -4,7 +4,7 @@ import { Command } from "#included/commander";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { say, sayJson } from "../process/output.js";
 
-/** The flags may stand before and after the name of the command below. */
+/** A command with subcommands. The flags for a running cluster may stand before and after a subcommand's name. */
 export function nestedCommand(name: string, examples: string, commands: readonly Command[]): Command {
   const parent = addAdminFlags(new Command(name)).addHelpText("after", examples);
   for (const command of commands) parent.addCommand(command.configureHelp({ showGlobalOptions: true }));

@@ -28,7 +28,7 @@ const bytes = v.optional(
   ),
   "",
 );
-/** The gateway leaves out fields with their default value. */
+/** A range of keys in etcd's JSON, which leaves out fields that have their default value. */
 const rangeSchema = v.object({ key: bytes, range_end: bytes });
 type KeyBytes = v.InferOutput<typeof rangeSchema>;
 const permissionSchema = v.object({
@@ -126,7 +126,10 @@ async function revoke(flags: RangeFlags, role = "", key = "", end?: string): Pro
   sayDone(flags, { role }, `role ${role} no longer has this permission`);
 }
 
-/** Permissions are told apart by their whole range. */
+/**
+ * The error for a range that a role has no permission for. Permissions are told apart by their whole range, so it names
+ * one that begins at the same key.
+ */
 async function whyNotGranted(flags: AdminFlags, role: string, range: KeyBytes): Promise<string> {
   const meant = (await permissionsOf(flags, role)).find(({ key }) => Buffer.compare(key, range.key) === 0);
   const problem = `the role ${role} has no permission for ${rangeText(range)}`;
@@ -142,7 +145,7 @@ function rangeFlag({ key, range_end: end }: KeyBytes): string {
   return Buffer.compare(end, prefixEnd(key)) === 0 ? "give --prefix" : "give the end, too";
 }
 
-/** As the JSON of etcd has it. */
+/** The range of keys that the arguments and flags name, in the form of etcd's JSON. */
 function rangeOf({ fromKey = false, prefix = false }: RangeFlags, key: string, end: string | undefined) {
   if (Number(fromKey) + Number(prefix) + Number(end !== undefined) > 1) {
     throw new UsageError("an end, --prefix and --from-key exclude each other: each says where the range ends");

@@ -22,7 +22,7 @@ same name (metalraft certs --client NAME).`;
 
 interface PasswordFlags extends AdminFlags {
   readonly newPasswordFile?: string;
-  /** False: the user gets none. */
+  /** False if the user is to get no password. */
   readonly newPassword?: boolean;
 }
 

@@ -20,6 +20,7 @@ const C_KEYWORDS = new Set(
 );
 
 /**
+ * A name as the start of C macros.
  * @param {string} name
  * @returns {string} The name as part of a macro; a status code is a METALRAFT_STATUS.
  */
@@ -110,6 +111,7 @@ function structLines({ name, doc, fields, size }) {
 }
 
 /**
+ * A function's signature for WAMR's table of native symbols.
  * @param {Func} func
  * @returns {string} As WAMR's native symbols want it: parameters, then the result.
  */
@@ -153,6 +155,7 @@ function traitLines({ module, doc, functions }) {
 }
 
 /**
+ * The text of the C header.
  * @param {Abi} abi
  * @param {string} notice How the file came to be.
  * @returns {string}

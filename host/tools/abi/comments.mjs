@@ -20,6 +20,7 @@ function plainText(comment) {
 }
 
 /**
+ * Parses the doc comment of a declaration.
  * @param {ts.Node} node
  * @returns {DocComment} Empty when the declaration has none.
  */

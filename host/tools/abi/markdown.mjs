@@ -7,6 +7,7 @@ import { literal } from "./model.mjs";
 /** @import { Abi, Func, Group, Section, Struct, Trait } from "./model.mjs" */
 
 /**
+ * Puts a text on one line, and escapes its bars.
  * @param {string} text
  * @returns {string} Fit for a cell of a table.
  */
@@ -105,6 +106,7 @@ function sectionLines({ title, doc, items }) {
 }
 
 /**
+ * The text of the ABI's reference page.
  * @param {Abi} abi
  * @param {string} notice How the file came to be.
  * @returns {string}

@@ -29,6 +29,7 @@ export const SCALARS = new Map([
 ]);
 
 /**
+ * Looks up a scalar type by its name.
  * @param {string} type A key of SCALARS.
  * @returns {Scalar}
  */
@@ -117,6 +118,7 @@ export function layOut(fields, start = 0) {
 }
 
 /**
+ * Formats a constant in the base in which it was declared.
  * @param {Constant} constant
  * @returns {string} Its value as a literal, without a suffix.
  */

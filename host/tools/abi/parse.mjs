@@ -26,6 +26,7 @@ import { firstLine, hasModifier, isExported } from "./syntax.mjs";
 const EXPORTED_GLOBALS = ["__heap_base", "__data_end"];
 
 /**
+ * A section's title, from the name of its file.
  * @param {string} path
  * @returns {string} "status-code" becomes "Status code".
  */
@@ -81,6 +82,7 @@ function readSection(reader, file, traits) {
 }
 
 /**
+ * Reads the functions that the core exports.
  * @param {Reader} reader
  * @param {ts.SourceFile} file assembly/index.ts
  * @returns {Func[]}

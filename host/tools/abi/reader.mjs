@@ -73,6 +73,7 @@ export class Reader {
   };
 
   /**
+   * Reads a type, and complains unless it is a scalar.
    * @param {ts.TypeNode | undefined} type
    * @param {ts.Node} owner
    * @returns {string} A key of SCALARS.

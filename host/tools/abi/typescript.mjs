@@ -10,6 +10,7 @@ import { blockComment, LINE_WIDTH, literal, scalar } from "./model.mjs";
 const JS_TYPES = { i32: "number", i64: "bigint", f32: "number", f64: "number" };
 
 /**
+ * A constant's value as a literal of JavaScript.
  * @param {Constant} constant
  * @returns {string} A number where one is exact, else a bigint.
  */
@@ -145,6 +146,7 @@ function traitLines({ module, doc, functions }) {
 }
 
 /**
+ * The text of host/core/abi.ts.
  * @param {Abi} abi
  * @param {string} notice How the file came to be.
  * @returns {string}

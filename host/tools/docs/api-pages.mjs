@@ -3,7 +3,7 @@
 import { Comment, CommentTag, Converter, PageEvent, ReflectionKind } from "typedoc";
 import { ADVANCED, groupOf, listedExports } from "./export-groups.mjs";
 
-/** TypeDoc has no option for a closed section. */
+/** Matches the attribute that opens the section of advanced exports. TypeDoc has no option to close it. */
 const OPEN_SECTION = new RegExp(` open(?=><summary [^>]*data-key="section-${ADVANCED}")`, "g");
 
 /** @param {import("typedoc").Application} application */

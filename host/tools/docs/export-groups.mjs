@@ -10,7 +10,8 @@ export const ADVANCED = "Advanced";
 /** @typedef {{ group: string, entry: string, name: string }} ListedExport */
 
 /**
- * Each group has a heading, and each row of its table has a topic, an entry point and names.
+ * Reads the exports from the manual's page. Each group has a heading there, and each row of its table has a topic, an
+ * entry point and names.
  * @returns {ListedExport[]}
  */
 export function listedExports() {
@@ -24,7 +25,8 @@ export function listedExports() {
 }
 
 /**
- * The page lists a name of `metalraft/replica` once, although `metalraft` and `metalraft/client` may export it too.
+ * The group of an export. The page lists a name of `metalraft/replica` once, although `metalraft` and
+ * `metalraft/client` may export it too.
  * @param {readonly ListedExport[]} listed
  * @param {string} entry
  * @param {string} name

@@ -7,6 +7,7 @@ import { ROOT } from "../process.mjs";
 const NOT_SOURCES = /^(\..*|node_modules|build\w*|dist|coverage|managed_components|target|__pycache__)$/;
 
 /**
+ * The source files in a directory and below it.
  * @param {string} directory From the root, as are the results.
  * @returns {string[]}
  */

@@ -39,6 +39,7 @@ async function prepare() {
 }
 
 /**
+ * Serves the manual with VitePress's development server.
  * @param {readonly string[]} args For VitePress, such as `--port`.
  * @returns {Promise<number>} The exit status.
  */

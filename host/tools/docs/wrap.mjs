@@ -9,14 +9,15 @@ import { markdownFiles } from "./files.mjs";
 const WIDTH = 120;
 const parser = new MarkdownIt({ html: true });
 
-/** Code and links stay on one line, where a search finds them. */
+/** A piece of text that is never wrapped: a word, a span of code or a link. So a search finds each on one line. */
 const WORD = /(?:(`+).+?\1|\[[^\]]*\]\([^)]*\)|[^ ])+/g;
-/** At the start of a line, such a word would begin a list, a heading or another block. */
+/** A word that would begin a list, a heading or another block if it stood at the start of a line. */
 const BEGINS_BLOCK = /^([-+*=_#]+$|\d+[.)]$|[>|<]|~~~|```)/;
 
 const rendered = (/** @type {string} */ text) => parser.render(text).replace(/\s+/g, " ");
 
 /**
+ * Wraps one paragraph.
  * @param {string} prefix What stands before the paragraph in its first line, such as a list's marker.
  * @param {string} paragraph
  */

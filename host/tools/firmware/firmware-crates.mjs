@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { quietly } from "../packages.mjs";
 import { ROOT } from "../process.mjs";
 
-/** Dependencies for other platforms need not be fetched; the sources are the same on all. */
+/** The only platform whose dependencies cargo fetches. The C sources are the same on all. */
 const PLATFORM = "x86_64-unknown-linux-gnu";
 
 /**

@@ -9,12 +9,12 @@ import { ROOT, run } from "../process.mjs";
 
 const TARGETS = ["datagrams", "messages", "console", "example", "flash", "machine", "chunks"];
 const DEFAULT_SECONDS = "300";
-/** The targets read their machines from here. */
+/** The directory from which the fuzz targets read their machines. */
 const DIRECTORY = join(ROOT, "build/firmware");
 /** An input that takes longer than this many seconds counts as a hang. */
 const HANG_SECONDS = 20;
 
-/** Starting a cluster takes most of the time of a short input. */
+/** libFuzzer's flags for long inputs from the start. With a short input, starting a cluster takes most of the time. */
 const LONG_INPUTS = ["-len_control=0", "-max_len=1024"];
 
 async function hasLibFuzzer() {
@@ -39,6 +39,7 @@ export const FUZZ_IMAGE = {
 };
 
 /**
+ * Builds and runs the fuzz targets that the arguments name.
  * @param {readonly string[]} args
  * @returns {Promise<boolean>} Whether nothing was found.
  */
@@ -63,7 +64,7 @@ export async function fuzzFirmware(args) {
 }
 
 /**
- * The corpus stays, so the next run goes on from there.
+ * Runs one target under libFuzzer. Its corpus stays, so the next run goes on from there.
  * @param {string} name
  * @param {string} seconds
  */

@@ -27,7 +27,7 @@ export const ENGINES = ["fast", "classic", "wasm2c"];
  */
 export const NODE_ENGINES = [...ENGINES, "hybrid"];
 
-/** For one run of the emulator, in ms: a bound on hanging; it takes a second. */
+/** The time limit for one run of the emulator, in ms. A run takes about a second. */
 const RUN_TIMEOUT = 20_000;
 
 /**
@@ -120,7 +120,7 @@ export function runBench(engine, options = {}) {
  */
 
 /**
- * The same with all engines.
+ * Measures the cost of encrypted datagrams, which is the same with all engines.
  * @param {Engine} engine
  * @returns {AeadCost}
  */
@@ -147,7 +147,7 @@ const PARTS = /** @type {const} */ ([
 ]);
 
 /**
- * Where memory.ld puts something.
+ * The address of a symbol that memory.ld defines.
  * @param {string} map The linker's.
  * @param {string} name
  */
@@ -191,6 +191,7 @@ export function flashOf(map) {
  */
 
 /**
+ * Reads the sizes of a whole node's image from the linker's map.
  * @param {string} map
  * @param {number} pool Bytes that the runtime needs.
  * @returns {NodeSizes}
@@ -242,7 +243,7 @@ function commitCost(engine) {
 }
 
 /**
- * The images have to be there.
+ * Measures an engine's images, which must have been built.
  * @param {Engine} engine
  * @returns {Sizes}
  */

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The npm package has this copy, and this file, for `machine build --component`. */
+/** The copy of wasm2c that the npm package ships beside this file, for `machine build --component`. */
 const WASM2C = fileURLToPath(new URL("../../../build/packages/wasm2c.cjs", import.meta.url));
 const MEMORY = "&instance->w2c_memory";
 const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}, \(u64\)\((\w+)\)(?: \+ (\d+)u?)?(?:, (\w+))?\)`;
@@ -24,6 +24,7 @@ const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}
 const FUNCTION = /^ {2}FUNC_PROLOGUE;\n([\s\S]*?)^}/gm;
 
 /**
+ * Translates a module to C with wasm2c.
  * @param {Uint8Array} bytes
  * @param {string} name The module's name in C.
  * @returns {{ header: string, source: string }}
@@ -44,7 +45,10 @@ function runWasm2c(bytes, name) {
   }
 }
 
-/** @param {string} statements The body of a function, after its prologue. */
+/**
+ * Replaces wasm2c's accesses to memory with the firmware's macros.
+ * @param {string} statements The body of a function, after its prologue.
+ */
 function rewriteFunction(statements) {
   const rewritten = statements
     .replaceAll(new RegExp(ACCESS, "g"), (_, width, kind, bits = width, sign = "u", address, offset = 0, value) => {
@@ -108,7 +112,7 @@ function translate(bytes, name, sha256, previous) {
 }
 
 /**
- * As `identityOf` of host/wasm-machine/file.ts, for an intact file.
+ * The SHA-256 of an intact machine file without its notes, like `identityOf` of host/wasm-machine/file.ts.
  * @param {Uint8Array<ArrayBuffer>} bytes
  */
 function identityOf(bytes) {

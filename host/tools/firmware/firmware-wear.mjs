@@ -18,7 +18,7 @@ const WRITES = 2048;
 const SECTORS = 64;
 const ENDURANCE = 100_000;
 const SECONDS_PER_DAY = 86_400;
-/** `others` are the keys with 420 bytes each that fill the store. */
+/** The loads that are measured. `others` is the number of further keys, with 420 bytes each, that fill the store. */
 const LOADS = [
   { name: "a value of 3 bytes, the store nearly empty", bytes: 3, others: 0 },
   { name: "a value of 3 bytes, the store full", bytes: 3, others: 9 },
@@ -26,6 +26,7 @@ const LOADS = [
 ];
 
 /**
+ * Runs one load on a firmware node, and counts the erases of its flash.
  * @param {string} flash
  * @param {{ bytes: number, others: number }} load
  * @returns {Promise<number>} the erases of all writes

@@ -35,6 +35,7 @@ const RULES = {
 };
 
 /**
+ * Turns decorators into comments, so that biome can parse the source.
  * @param {string} source AssemblyScript.
  * @returns {string} The same with decorators as comments.
  */
@@ -53,6 +54,7 @@ export function showDecorators(copy) {
 }
 
 /**
+ * Lints the core's sources, and checks their format.
  * @param {{ write: boolean }} options `write`: format the sources, instead of only checking them.
  * @returns {Promise<import("../process.mjs").Outcome>}
  */

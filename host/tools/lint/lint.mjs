@@ -7,6 +7,7 @@ import { runNode } from "../process.mjs";
 import { BIOME, checkAssembly } from "./assembly-format.mjs";
 
 /**
+ * Runs the three checks of style.
  * @param {{ write: boolean }} options `write`: format, and repair what can be repaired, instead of only checking.
  * @returns {Promise<import("../process.mjs").Outcome[]>} Of the other code, of the core, and of the Markdown.
  */

@@ -10,7 +10,10 @@ const BUNDLES = ["build/packages", "build/explorer"];
 /** @param {string} file */
 const readJson = (file) => JSON.parse(readFileSync(join(ROOT, file), "utf8"));
 
-/** @throws if there is an advisory, or the registry gives no report */
+/**
+ * Looks up security advisories for the packages that users get.
+ * @throws if there is an advisory, or the registry gives no report
+ */
 export async function checkAdvisories() {
   /** @type {{ name: string }[]} */
   const bundled = BUNDLES.flatMap((directory) => readJson(join(directory, SBOM_NAME)).components);

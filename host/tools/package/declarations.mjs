@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { ROOT } from "../process.mjs";
 
-/** As tsc writes it. A match inside a comment only keeps one file more. */
+/** A relative import as tsc writes it. A match inside a comment only keeps one more file in the package. */
 const RELATIVE_IMPORT = /"(\.\.?\/[^"]+)\.js"/g;
 
 function reachableDeclarations() {
@@ -19,7 +19,10 @@ function reachableDeclarations() {
   return files;
 }
 
-/** Lists them in .npmignore files. They stay in dist/, because the pages are type-checked against them. */
+/**
+ * Lists the declarations that no entry point reaches in .npmignore files. They stay in dist/, because the pages are
+ * type-checked against them.
+ */
 export function ignoreUnreachableDeclarations() {
   const reachable = reachableDeclarations();
   for (const directory of [join(ROOT, "dist/host"), join(ROOT, "dist/sim")]) {

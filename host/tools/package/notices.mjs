@@ -8,6 +8,7 @@ export const SBOM_NAME = "sbom.cdx.json";
 const PACKAGE_DIRECTORY = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 
 /**
+ * Writes the licences and the list of the packages in a bundle.
  * @param {string} directory The bundle's.
  * @param {readonly string[]} inputs The files that the bundler has read, with forward slashes.
  */

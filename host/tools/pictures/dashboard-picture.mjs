@@ -42,7 +42,7 @@ function format(value, unit) {
 const round = (value) => (value >= 100 ? Math.round(value) : Number(value.toPrecision(2)));
 
 /**
- * The next number above that people like to see on an axis.
+ * The next round number above a value, for the top of an axis.
  * @param {number} value
  */
 function ceiling(value) {
@@ -105,6 +105,7 @@ function drawStat({ fieldConfig, gridPos }, series) {
 }
 
 /**
+ * Draws the dashboard's panels as an SVG.
  * @param {ReadonlyMap<Panel, readonly Series[]>} responses
  * @param {number} seconds that the picture covers
  */

@@ -27,7 +27,7 @@ function press(page, name) {
 }
 
 /**
- * Until somebody leads; then time stands still.
+ * Runs the explorer's cluster until it has a leader, and then pauses it.
  * @param {Page} page
  */
 async function elect(page) {
@@ -39,7 +39,7 @@ async function elect(page) {
 }
 
 /**
- * Some writes in flight.
+ * Starts three writes in the explorer, and leaves them in flight.
  * @param {Page} page
  */
 async function write(page) {
@@ -50,7 +50,7 @@ async function write(page) {
   }
 }
 
-/** The file of a queue whose tokens are random. */
+/** Simulates a faulty queue whose tokens are random, and returns the contents of the failure's file. */
 async function failingRun() {
   const { defineMachine } = await import(pathToFileURL(join(ROOT, "dist/host/index.js")).href);
   const { simulate } = await import(pathToFileURL(join(ROOT, "dist/sim/index.js")).href);
@@ -132,7 +132,7 @@ const PICTURES = {
   },
 };
 
-/** Takes them all, from a cluster that is started for it. */
+/** Takes all pictures of the explorer's guide, from a cluster that it starts for them. */
 export async function takePictures() {
   const data = mkdtempSync(join(tmpdir(), "metalraft-pictures-"));
   const cluster = spawn(process.execPath, [join(ROOT, "dist/host/cli/main.js"), "cluster", "--data", data, ...PORTS]);

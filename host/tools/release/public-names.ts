@@ -34,7 +34,10 @@ function namesOfCommand(command: Command, parent: string): string[] {
   ]);
 }
 
-/** A command that passes its flags on to another program, as `bench` does, lists them in a text below its help. */
+/**
+ * A command's flags. One that passes its flags on to another program, as `bench` does, lists them in a text below its
+ * help.
+ */
 function flagsOf(command: Command, path: string): string[] {
   const help: string[] = [];
   command.configureOutput({ writeOut: (text) => help.push(text), getOutHasColors: () => false }).outputHelp();
@@ -54,7 +57,10 @@ async function commandNames(): Promise<string[]> {
   return names;
 }
 
-/** A name may move between the headers of its group. Comments and include guards do not count. */
+/**
+ * The names in the stable C headers, without comments and include guards. A name may move between the headers of its
+ * group.
+ */
 function cNames(root: string): string[] {
   const headers = readdirSync(join(root, "firmware"), { recursive: true, encoding: "utf8" })
     .map((file) => file.replaceAll(sep, "/"))
@@ -73,7 +79,7 @@ function cNames(root: string): string[] {
   });
 }
 
-/** Operators route and silence alerts by name. */
+/** The names of the alerts, by which operators route and silence them. */
 function alertNames(root: string): string[] {
   return readFileSync(join(root, "host/deploy/chart/files/alerts.yaml"), "utf8").match(/(?<=^ *- )alert: \w+/gm) ?? [];
 }

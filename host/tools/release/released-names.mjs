@@ -23,7 +23,8 @@ export function releasedNames(root) {
 }
 
 /**
- * The names that the others lack. A port also sees the headers for applications, so those may provide its names.
+ * The `names` that are not among `others`. A port also sees the headers for applications, so those may provide its
+ * names.
  * @param {readonly string[]} names
  * @param {readonly string[]} others
  */

@@ -17,7 +17,7 @@ export function entryPoints(root: string): { entry: string; files: Partial<Recor
   }));
 }
 
-/** Loads relative to this module, so that a test which runs from the sources sees the sources. */
+/** Imports an entry point relative to this module, so that a test which runs from the sources sees the sources. */
 async function load(file: string | undefined): Promise<Record<string, unknown>> {
   return file === undefined ? {} : import(file.replace("./dist/", "../../../"));
 }

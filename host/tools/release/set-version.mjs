@@ -19,7 +19,7 @@ import {
 /** @import { Release } from "./versions.mjs" */
 
 const USAGE = "usage: npm run set-version -- X.Y.Z [--previous COMMIT]";
-/** A release can be upgraded to from this many releases before it. */
+/** From how many earlier releases the tests upgrade. */
 const TESTED_RELEASES = 2;
 
 /**
@@ -58,7 +58,7 @@ function releasesBefore(root, version, revision) {
 }
 
 /**
- * Writes nothing unless all of it can be done.
+ * Prepares the files of a release. It writes nothing unless all of it can be done.
  * @param {string} root
  * @param {readonly string[]} args
  * @param {readonly string[]} names The public names of the release.

@@ -66,6 +66,7 @@ function git(root, ...args) {
 }
 
 /**
+ * The short hash of a revision's commit.
  * @param {string} root
  * @param {string} revision
  * @returns {string | undefined} Undefined if the clone lacks it.
@@ -91,7 +92,7 @@ export function checkRelease(root, { commit, name }) {
 }
 
 /**
- * What disagrees with the version in package.json.
+ * Finds the files and releases that disagree with the version in package.json.
  * @param {string} root
  * @returns {string[]} The errors.
  */

@@ -47,7 +47,11 @@ const NEEDS_FIRMWARE = /^tests\/(firmware|e2e\/boards|host\/kv\/firmware)/;
 /** A path of this repository in a test's text. */
 const NAMED_PATH = /\b(assembly|docs|firmware|host|sim)(\/[\w.-]+)+/g;
 
-/** @param {string} root @param {string[]} args @returns {string[]} The lines or names that git prints. */
+/**
+ * Runs git, and returns the lines or names that it prints.
+ * @param {string} root
+ * @param {string[]} args
+ */
 function git(root, ...args) {
   const output = execFileSync("git", args, { cwd: root, encoding: "utf8", stdio: "pipe" });
   return output.split(/[\0\n]/).filter((line) => line !== "");
@@ -98,7 +102,11 @@ async function dependencyGraph(root = ROOT) {
   return new Map(modules);
 }
 
-/** @param {string} path @returns {string[]} The path and the directories that contain it, the innermost first. */
+/**
+ * A path and the directories that contain it, the innermost first.
+ * @param {string} path
+ * @returns {string[]}
+ */
 const withParents = (path) => (path === "." ? [] : [path, ...withParents(posix.dirname(path))]);
 /** @param {string} path */
 const partsOf = (path) => ownPartsOf(path) ?? ["vitest"];

@@ -33,7 +33,7 @@ const FORBIDDEN_FILES =
   /^firmware\/.*(\/test\/|_test\.c$|Cargo|\/build\/)|^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
 const COMMAND = "node_modules/metalraft/dist/host/cli/main.js";
-/** These need sources or firmware images that the package lacks, and must say so. */
+/** The commands that need sources or firmware images which the package lacks, and must say so. */
 const NEED_A_CLONE = [
   "sim --situation figure-8",
   "sim --mutant no-pre-vote",
@@ -44,7 +44,7 @@ const NEED_A_CLONE = [
 /** The only module that may import files which the package lacks. It asks for a clone first. */
 const GUARDED_MODULE = "dist/sim/cli/mutant.js";
 
-/** Uses every entry of the exports map. Runs in a process of its own. */
+/** A program that uses every entry of the exports map. It runs in a process of its own. */
 const CONSUMER_JS = `
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -63,7 +63,7 @@ new WebAssembly.Module(readFileSync(wasm));
 JSON.parse(readFileSync(fileURLToPath(import.meta.resolve("metalraft/package.json")), "utf8"));
 `;
 
-/** Compiles only if all entries have types: an untyped module would have any export. */
+/** A program that compiles only if all entry points have types: an untyped module would have any export. */
 const CONSUMER_TS = `
 import * as host from "metalraft";
 import * as server from "metalraft/server";
@@ -93,6 +93,7 @@ const CONSUMER_TSCONFIG = {
 };
 
 /**
+ * Packs the npm package as it is built.
  * @param {string} directory Where to leave the package.
  * @returns {Promise<{ archive: string, files: string[] }>}
  */
@@ -109,6 +110,7 @@ export async function pack(directory) {
 }
 
 /**
+ * Checks that the package has the required files, and none that do not belong there.
  * @param {readonly string[]} files
  * @returns {string | undefined} The error in the list of packed files.
  */
@@ -120,6 +122,7 @@ export function checkFiles(files) {
 }
 
 /**
+ * Checks the links of the package's pages.
  * @param {string} directory The unpacked package.
  * @param {readonly string[]} files
  * @returns {string | undefined} The links of its pages to files that it lacks.
@@ -138,6 +141,7 @@ function deadLinks(directory, files) {
 }
 
 /**
+ * Checks the imports of the package's modules.
  * @param {string} directory The unpacked package.
  * @param {readonly string[]} files
  * @returns {string | undefined} The imports that it lacks, even if only one flag loads them.

@@ -40,7 +40,7 @@ import { runVitest } from "./vitest.mjs";
  */
 
 /**
- * A check without tests of its own counts as one.
+ * The tally of a check that has no tests of its own, and so counts as one test.
  * @param {boolean} ok
  * @param {string} output
  * @returns {Tally}
@@ -124,7 +124,7 @@ function suite(name, prepare) {
 }
 
 /**
- * The command lines of several, as one.
+ * Joins several commands that install something into one command line; undefined if there is none.
  * @param {readonly (string | undefined)[]} lines
  */
 function together(lines) {
@@ -164,7 +164,7 @@ async function etcdClientsAreMissing() {
   return together([debian, await missingOfConda("go", ["go"], ["go=1.26"])]);
 }
 
-/** Tests of broadcasts build a network of namespaces with it. */
+/** The program `ip`, with which the tests of broadcasts build a network of namespaces. */
 async function ipTool() {
   const { responds } = await import("../packages.mjs");
   return {
@@ -250,7 +250,8 @@ const CAMPAIGN_RUNS = { long: 150, all: 6000 };
 const CAMPAIGN_MINUTES = 30;
 
 /**
- * The same seeds on every machine. A broken rule fails it, and in the last tier so does a rare path that no seed reaches.
+ * Runs the simulator's campaign, with the same seeds on every machine. A broken rule fails it, and in the last tier so
+ * does a rare path that no seed reaches.
  * @returns {Promise<Tally>}
  */
 async function runCampaign(/** @type {Tier} */ tier) {
@@ -306,7 +307,7 @@ function systemPart(name, title, missing) {
 }
 
 /**
- * Long parts stand first, so that no core is idle at the end.
+ * All parts of the tests. Long ones stand first, so that no core is idle at the end.
  * @type {readonly Part[]}
  */
 export const PARTS = [

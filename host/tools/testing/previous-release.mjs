@@ -6,9 +6,9 @@ import { progress, ROOT, run } from "../process.mjs";
 import { releasesIn } from "../release/versions.mjs";
 import { includes } from "./tiers.mjs";
 
-/** The previous release comes first. Only the last tier takes the others. */
+/** The earlier releases, newest first. Only the last tier tests more than the first of them. */
 const RELEASES = releasesIn(ROOT);
-/** A built clone of another release, to test in their place. */
+/** A built clone of another release, which is tested in place of the listed ones. */
 const OTHER = process.env["METALRAFT_EARLIER"];
 
 /** A release's firmware as a process, which is built last. */

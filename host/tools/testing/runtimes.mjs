@@ -11,7 +11,7 @@ export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
 
-/** Before 22.16, `node:sqlite` cannot tell whether a transaction is open. */
+/** Whether this Node's `node:sqlite` is usable. Before 22.16, it cannot tell whether a transaction is open. */
 export const HAS_NODE_SQLITE = process.versions.node.localeCompare("22.16", "en", { numeric: true }) > 0;
 
 /** The newest Node, and a release of better-sqlite3 that comes compiled but does not run on Node 20. */
@@ -47,7 +47,7 @@ const PACKAGES = {
   zod: "4.6.7",
 };
 
-/** These are large, so only `npm run test:all` installs them. */
+/** The packages for the tests of Next.js and SvelteKit. They are large, so only `npm run test:all` installs them. */
 const FRAMEWORKS = {
   "@sveltejs/adapter-node": "6.0.6",
   "@sveltejs/kit": "3.7.0",
@@ -71,7 +71,9 @@ export const RUNTIMES = {
   workerd: join(MODULES, ".bin/workerd"),
 };
 
-/** The command line that installs them; undefined when they are there. Installs them first where allowed. */
+/**
+ * Installs the runtimes where that is allowed. Returns the command line that installs them if they are still missing.
+ */
 export async function missing() {
   const title = "Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages";
   const withScripts = ["prebuild-install", "better-sqlite3", "bun", "deno", "workerd"];
@@ -79,7 +81,10 @@ export async function missing() {
   return installed.includes(false) ? "npm test -- --long runtimes" : undefined;
 }
 
-/** @returns {Promise<boolean>} whether Node 26 and better-sqlite3 13 are there */
+/**
+ * Installs the packages of `NEWEST`, where that is allowed.
+ * @returns {Promise<boolean>} whether Node 26 and better-sqlite3 13 are there
+ */
 export function installNewest() {
   return install("Node 26 and better-sqlite3 13", NEWEST_DIRECTORY, NEWEST);
 }

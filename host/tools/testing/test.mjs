@@ -205,6 +205,7 @@ async function testChanged(flag, others) {
 }
 
 /**
+ * Runs `npm test` with these arguments.
  * @param {readonly string[]} args
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */

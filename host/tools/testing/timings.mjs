@@ -16,7 +16,7 @@ import { ROOT } from "../process.mjs";
 
 const SLOWEST_SHOWN = 15;
 
-/** From the root. */
+/** The path of a tier's timings, from the root. */
 export const timingsFile = (/** @type {Tier} */ tier) => `build/timings/${tier}.json`;
 
 /**

@@ -8,7 +8,7 @@ import { basename } from "node:path";
 /** Names the file that gets a JSON array, with a text for each error. */
 export const UNHANDLED_VARIABLE = "METALRAFT_UNHANDLED";
 
-/** The summary must fit in the end of a log. */
+/** The most errors that are reported, because the summary must fit in the end of a log. */
 const MAX_ERRORS = 3;
 const MAX_STACK_LENGTH = 1000;
 

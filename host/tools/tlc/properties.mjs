@@ -1,6 +1,6 @@
 /** The properties of the specification, for bounded searches and for the check of a run. */
 
-/** Of every state. */
+/** The properties that hold in every state. */
 export const INVARIANTS = [
   "ElectionSafety",
   "LogMatching",
@@ -10,5 +10,5 @@ export const INVARIANTS = [
   "BeliefsAreTrue",
   "SnapshotsAreCommitted",
 ];
-/** Of every step. */
+/** The properties that hold for every step. */
 export const PROPERTIES = ["CommittedStays", "TermsRise", "VotesStay", "CommitsAreDurable"];

@@ -14,7 +14,10 @@ const MAX_LINES = 5000;
 
 const NAME = "TraceData";
 
-/** Of every step of a run, too: while a node is up, its term and what it holds as committed only rise. */
+/**
+ * The properties of every step of a recorded run. One is added: while a node is up, its term and its commit index only
+ * rise.
+ */
 const RUN_PROPERTIES = [...PROPERTIES, "MemoryRises"];
 
 /**
@@ -35,6 +38,7 @@ export async function checkTraceFile(file) {
 }
 
 /**
+ * Checks with TLC that a recorded run is a behaviour of the specification.
  * @param {string} text
  * @param {string} name The name of the trace.
  * @returns {Promise<Verdict>}

@@ -10,7 +10,7 @@ import type Binaryen from "assemblyscript/binaryen";
 import { At, MachineFileError } from "../layout.js";
 
 const LIBRARY = "firmware/wasm/assembly";
-/** From the bundled command, from the sources, and from dist/. */
+/** The package's root, as seen from the bundled command, from the sources, and from dist/. */
 const PACKAGE_ROOTS = ["../../", "../../../", "../../../../"];
 /** The compiler's first file, which exists only in memory. */
 const ENTRY = "metalraft-entry";
@@ -41,7 +41,10 @@ export interface Compiled {
   globals(): Binaryen.GlobalInfo[];
 }
 
-/** @throws {MachineFileError} because a guessed character would become a part of the machine */
+/**
+ * Decodes a source file strictly, because a guessed character would become a part of the machine.
+ * @throws {MachineFileError}
+ */
 function decodeSource(path: string, bytes: Buffer, encoding: string): string {
   const refusal = (place: string) =>
     new MachineFileError(`${place} is not valid ${encoding.toUpperCase()}: save the file as UTF-8`);
@@ -106,7 +109,10 @@ export class Compiler {
     return JSON.stringify(`./${this.mainPath}`);
   }
 
-  /** The compiler declares its enums as constant, so TypeScript does not read them at run time. */
+  /**
+   * Looks up a member of one of the compiler's enums. They are declared as constant, so TypeScript does not read them
+   * at run time.
+   */
   enumValue(name: "CommonFlags" | "DiagnosticCategory" | "SourceKind", member: string): number {
     return Reflect.get(this.frontend, name as string)[member];
   }
@@ -168,7 +174,10 @@ export class Compiler {
     return output;
   }
 
-  /** @returns the error to throw if there was no output */
+  /**
+   * Runs the compiler once.
+   * @returns the error to throw if there was no output
+   */
   async #run(pass: Pass, transform: object, onModule?: (bytes: Uint8Array) => void): Promise<MachineFileError> {
     const { memoryBase = At.STATE, options = [] } = pass;
     const files = [`${ENTRY}.ts`, "--baseDir", dirname(this.source), "--outFile", "machine.wasm"];

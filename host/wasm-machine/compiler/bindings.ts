@@ -37,7 +37,10 @@ function enumsOf(calls: readonly Call[]): Enum[] {
   return [...new Map(used.map((each) => [each.name, each])).values()];
 }
 
-/** @param enumName the type of an enum */
+/**
+ * The TypeScript type of a call's input or result.
+ * @param enumName the type of an enum
+ */
 function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (each: Enum) => string): string {
   const format = (type: unknown): string =>
     typeof type === "string"
@@ -56,7 +59,8 @@ function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (e
 }
 
 /**
- * An enum in a result is a `number`, which fits a caller's own copy of the enum, and a combination of flags.
+ * The TypeScript declarations of a typed machine. An enum in a result is a `number`, which fits a caller's own copy of
+ * the enum, and a combination of flags.
  * @param name of the machine, such as "irrigation" for the type `Irrigation`
  * @param replaced the earlier declarations. If their results have the enums' types, these stay, because a caller's `switch` may need them
  */
@@ -103,7 +107,7 @@ function cDeclaration(prefix: string, { enum: named, type }: Field, name: string
   return `${words[type] ?? `${type.startsWith("u") ? "u" : ""}int${8 * SCALAR_BYTES[type]}_t`} ${name}`;
 }
 
-/** The type is an `int32_t`, because compilers differ in the size of an enum. */
+/** Declares an enum in C. Its type is an `int32_t`, because compilers differ in the size of an enum. */
 function cEnum(prefix: string, { members, name }: Enum): string {
   const rows = Object.entries(members).map(([member, value]) => `  ${prefix}_${name}_${member} = ${value}`);
   return `typedef int32_t ${prefix}_${name};\nenum {\n${rows.join(",\n")}\n};\n`;
@@ -115,7 +119,10 @@ function cPut({ name, type }: Field): string {
     : `metalraft_call_put_text(&call, ${name}, ${maxBytesOf(type)});`;
 }
 
-/** @param record the expression before a field's name */
+/**
+ * The C statement that reads one field of a result.
+ * @param record the expression before a field's name
+ */
 function cTake(record: string, { name, type }: Field): string {
   const into = name === "" ? "result" : `${isScalar(type) ? "&" : ""}${record}${cName(name)}`;
   return isScalar(type)
@@ -123,7 +130,10 @@ function cTake(record: string, { name, type }: Field): string {
     : `metalraft_call_take_text(&call, ${into});`;
 }
 
-/** An array arrives in the caller's own buffer, because a task's stack may not hold 4 KiB. Records are then unpacked in place. */
+/**
+ * The C statements that read a result that is an array. It arrives in the caller's own buffer, because a task's stack
+ * may not hold 4 KiB. Records are then unpacked in place.
+ */
 function cTakeArray(type: string, results: readonly Field[]): string[] {
   const first = ["*result_count = 0;", "if (call.outcome != METALRAFT_DONE) return call.outcome;"];
   if (!isRecord(results)) return [...first, "*result_count = call.length / (uint32_t)sizeof *result;"];
@@ -173,7 +183,10 @@ function cFunction(prefix: string, call: Call): string {
   return `${isRecord(results) ? record : ""}static inline metalraft_outcome ${name}(${head.join(", ")}) {\n  ${statements.join("\n  ")}\n}\n`;
 }
 
-/** @param name of the machine, such as "irrigation" for the function `irrigation_water` */
+/**
+ * The C header of a typed machine.
+ * @param name of the machine, such as "irrigation" for the function `irrigation_water`
+ */
 export function headerOf(name: string, calls: readonly Call[]): string {
   const prefix = wordsOf(name).join("_");
   const guard = `${prefix.toUpperCase()}_WASM_H`;

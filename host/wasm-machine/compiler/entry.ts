@@ -22,7 +22,10 @@ function put({ type }: Field, value: string): string {
     : `wrapper.putText(${value});`;
 }
 
-/** @param alias the name under which the first file knows a record's class */
+/**
+ * The statements that read one argument of a call into a variable.
+ * @param alias the name under which the first file knows a record's class
+ */
 function takeValue({ fields, record }: Value, name: string, alias: string): string[] {
   if (!record) return fields.map((field) => `const ${name} = ${take(field)};`);
   return [
@@ -76,17 +79,23 @@ function dispatch(handlers: readonly Handler[], kind: Call["kind"]): string {
   wrapper.refuseUnknownCall();`;
 }
 
-/** The first file for the format 1. */
+/** The compiler's entry file for a machine in format 1. */
 export function format1Entry(mainImport: string): string {
   return `export { apply, query } from ${mainImport};\n${DATA_END}`;
 }
 
-/** @param migrates whether the source's `migrate` is to be called */
+/**
+ * The compiler's entry file for a machine of interface 1 in format 2.
+ * @param migrates whether the source's `migrate` is to be called
+ */
 export function untypedEntry(mainImport: string, migrates: boolean): string {
   return [RUNTIME, format1Entry(mainImport), migrates ? `export { migrate } from ${mainImport};` : ""].join("\n");
 }
 
-/** @param migrates whether the source's `migrate` is to be called */
+/**
+ * The compiler's entry file for a typed machine, and the text to append to the user's files.
+ * @param migrates whether the source's `migrate` is to be called
+ */
 export function typedEntry(
   mainImport: string,
   { handlers, timers }: Exports,

@@ -24,7 +24,7 @@ import { enumIn } from "./enums.js";
 import { errorAt, previousNames, refuseDecoratorTags, tagOf } from "./syntax.js";
 import { boundedText, fieldsOf, isArray, isText, nameOf, type RecordField, scalarOf } from "./types.js";
 
-/** After the envelope and the selector. */
+/** The room for a call's arguments that the envelope and the selector leave in the input. */
 const MAX_ARGUMENT_BYTES = MAX_INPUT_BYTES - ENVELOPE_BYTES - 4;
 const TYPES =
   "use integers, floats, bool, string, or a class with such fields. A query may also return an array of numbers or of such a class";
@@ -37,7 +37,7 @@ export interface Value {
 
 export interface ValueField extends Field {
   readonly offset: number;
-  /** The compiler's name for its enum. */
+  /** The compiler's name for the field's enum, if it has one. */
   readonly enumId: string | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface ValueField extends Field {
 export interface ArrayResult {
   /** Whether it is a `StaticArray`, whose address is that of its items. */
   readonly isInline: boolean;
-  /** The bound of its encoding. */
+  /** The most bytes that the encoded array may take. */
   readonly maxBytes: number;
 }
 
@@ -57,7 +57,7 @@ export interface Handler {
 }
 
 export interface Exports {
-  /** None in a source of interface 1. */
+  /** The typed commands and queries. A source of interface 1 has none. */
   readonly handlers: readonly Handler[];
   /** Each function with `@due`, and its command. */
   readonly timers: readonly { readonly name: string; readonly command: string }[];
@@ -87,7 +87,10 @@ function checkedName(name: string, at: Node): string {
   throw errorAt(at, `${name} is also a name in C and on consoles: use ASCII letters, digits and single underscores`);
 }
 
-/** @param value its name is empty for a result */
+/**
+ * Describes a parameter or a result in the schema's terms.
+ * @param value its name is empty for a result
+ */
 function readValue(compiler: Compiler, value: Omit<RecordField, "offset">, textAt: (at: Node) => Text): Value {
   const field = (path: string, { enumId, identifier, offset, type }: RecordField): ValueField => {
     const found = isText(type) ? textAt(identifier) : scalarOf(type);
@@ -108,7 +111,10 @@ function readArray(type: Type, at: Node): ArrayResult {
   throw errorAt(at, `@maxBytes of an array takes a number from 1 to ${MAX_ARRAY_RESULT_BYTES}`);
 }
 
-/** A variable's bound counts units of UTF-16, and one of them takes up to three bytes. */
+/**
+ * The type of a text in an array that a call returns. A variable's bound counts units of UTF-16, and one of them takes
+ * up to three bytes.
+ */
 const itemText = (at: Node): Text => `text${Math.min(3 * maxBytesOf(boundedText(at)), MAX_TEXT_BYTES)}`;
 
 function readHandler(compiler: Compiler, name: string, prototype: FunctionPrototype): Handler {
@@ -164,7 +170,7 @@ function readTimers(
   });
 }
 
-/** A tag on a function that is not exported would do nothing. */
+/** Throws for a tag on a function that is not exported, where it would do nothing. */
 function refuseHiddenTags(compiler: Compiler, program: Program, exported: readonly FunctionPrototype[]): void {
   for (const element of program.elementsByName.values()) {
     if (!(element instanceof compiler.frontend.FunctionPrototype) || exported.includes(element)) continue;
@@ -174,12 +180,15 @@ function refuseHiddenTags(compiler: Compiler, program: Program, exported: readon
   }
 }
 
-/** The `query` of interface 1 returns nothing, whatever its comment says. */
+/** Whether a function is a typed query. The `query` of interface 1 returns nothing, whatever its comment says. */
 function isTypedQuery({ functionTypeNode, identifierNode }: FunctionPrototype): boolean {
   return functionTypeNode.returnType.range.toString() !== "void" && tagOf(identifierNode, "query") !== undefined;
 }
 
-/** @throws {MachineFileError} */
+/**
+ * Finds the commands, queries and timers of the compiler's source.
+ * @throws {MachineFileError}
+ */
 export async function readExports(compiler: Compiler): Promise<Exports> {
   const program = await compiler.parse();
   const functions = new Map(functionsOf(compiler, program.filesByName.get(compiler.mainPath)));

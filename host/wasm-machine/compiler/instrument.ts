@@ -29,7 +29,7 @@ const { I32, I64 } = ValueType;
 const BYTES_PER_STEP = 64;
 
 export interface Memory {
-  /** The initial content, of the size that the machine may use. */
+  /** The memory's initial content, of the size that the machine may use. */
   readonly image: Uint8Array;
   /** For each global of the module, its address, or the bits of its constant value. */
   readonly globals: readonly ({ readonly address: number } | { readonly value: bigint })[];
@@ -119,7 +119,10 @@ function dataSection(image: Uint8Array): number[] {
   return vector([[0, ...constant(I32, At.STATE).bytes, Op.END, ...sized(image.subarray(At.STATE, end))]]);
 }
 
-/** @throws {MachineFileError} if an entry takes or returns something */
+/**
+ * Turns the compiler's module into a machine's: moves its globals into memory, and inserts the guards.
+ * @throws {MachineFileError} if an entry takes or returns something
+ */
 export function instrument(module: ParsedModule, memory: Memory, callees: Entries): Uint8Array {
   const bodies = [...module.functions];
   const entries = Object.entries(callees).map(([name, names]) => {

@@ -13,7 +13,7 @@ import { alignUp, runtimeGlobal } from "./top-level.js";
 import { expectStateFits, HEAD_BYTES, type InitialState, type Place } from "./variables.js";
 
 export const GLOBAL_BYTES = 8;
-/** The class Slot of runtime.ts. */
+/** The size of the class Slot of runtime.ts. */
 const SLOT_BYTES = 10;
 /** The heap for a call's own objects and texts. Its arguments and `settle` get more. */
 const HEAP_BYTES = 2048;
@@ -60,6 +60,7 @@ function heapBytesOf(
 }
 
 /**
+ * Gives each part of a machine's memory its address.
  * @param names of the module's globals
  * @throws {MachineFileError} if the state is too large
  */

@@ -11,7 +11,7 @@ interface Leaf {
   readonly path: string;
   readonly kind: string;
   readonly type: string;
-  /** Undefined if it cannot be copied. */
+  /** The value's size; undefined if it cannot be copied. */
   readonly bytes: number | undefined;
 }
 
@@ -37,7 +37,7 @@ function leavesOf(path: string, shape: Shape): Leaf[] {
   return Array.from({ length }, (_, at) => leavesOf(`${path}[${at}]`, element)).flat();
 }
 
-/** By their paths, with their offsets in the state. */
+/** The scalars, texts and arrays in some variables, by their paths, with their offsets in the state. */
 function locate(variables: readonly Variable[]): Map<string, Leaf & { readonly offset: number }> {
   return new Map(
     variables.flatMap(({ at, name, shape }) => {
@@ -50,7 +50,7 @@ function locate(variables: readonly Variable[]): Map<string, Leaf & { readonly o
   );
 }
 
-/** Joins neighbours. */
+/** Joins copies that are adjacent in both the old and the new state. */
 export function mergeCopies(copies: readonly Copy[]): Copy[] {
   const merged: Copy[] = [];
   for (const copy of copies.toSorted((one, other) => one.to - other.to)) {
@@ -67,7 +67,7 @@ export const isPreviousVariable = ({ name }: Variable) => name.startsWith(PREVIO
 export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings: string[]; losesValues: boolean } {
   const targets = locate(next.variables);
   const copies: Copy[] = [];
-  /** One for all elements of an array. */
+  /** A set, so that all elements of an array share one warning. */
   const warnings = new Set<string>();
   let losesValues = false;
   for (const { bytes, kind, offset: from, path, type } of locate(old.variables).values()) {

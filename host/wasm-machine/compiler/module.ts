@@ -16,15 +16,15 @@ import { explainAssertions } from "./syntax.js";
 import { runTopLevel, START_EXPORT, type TopLevel } from "./top-level.js";
 import { InitialState } from "./variables.js";
 
-/** Interpreters keep a machine's code in RAM, so it is optimized for size. */
+/** The compiler's options for a typed machine. Interpreters keep its code in RAM, so it is optimized for size. */
 const TYPED_OPTIONS = ["--shrinkLevel", "2", "--use", "METALRAFT_TYPED=1"];
 
 export interface BuiltModule {
   readonly module: Uint8Array;
   readonly layout: Layout;
-  /** Of the assertions that are left in the code. */
+  /** The texts of the assertions that are left in the code. */
   readonly texts: readonly string[];
-  /** By the compiler's names. Only a typed machine has them. */
+  /** The source's enums, by the compiler's names. Only a typed machine has them. */
   readonly enums: ReadonlyMap<string, Enum>;
 }
 
@@ -64,7 +64,10 @@ function freeze({ globals, module }: Compiled, unused: readonly string[]): void 
   for (const { mutable, name } of globals()) if (mutable && name !== "~started") module.addGlobalExport(name, name);
 }
 
-/** @param previous the variables of the machine from which this one takes over, with the source's `migrate` */
+/**
+ * Builds a source to a module of the present format, 2.
+ * @param previous the variables of the machine from which this one takes over, with the source's `migrate`
+ */
 export async function buildFormat2(
   compiler: Compiler,
   exports: Exports,

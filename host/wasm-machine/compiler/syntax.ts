@@ -5,7 +5,7 @@ import { MachineFileError } from "../layout.js";
 import { keyOf } from "../schema.js";
 import { type Compiler, LIBRARY_PATH } from "./assemblyscript.js";
 
-/** A longer text would not fit a line of a board's console. */
+/** The longest text of an assertion. A longer one would not fit a line of a board's console. */
 const MAX_TEXT_LENGTH = 120;
 /** The words between a declaration's comment and its name. */
 const MODIFIERS = /(?:(?:\b(?:export|function|let|const|var|static|readonly|public|private)|@inline|@lazy)\s+)*$/;
@@ -31,7 +31,7 @@ export function tagOf(name: Node, tag: string): string | undefined {
   return new RegExp(String.raw`@${tag}\b[ \t]*(\w*)`, "i").exec(commentsBefore(name))?.[1];
 }
 
-/** Visits each node below one once. The visitor may return a replacement. */
+/** Visits each syntax node below `parent` once. The visitor may return a replacement. */
 function walk(
   compiler: Compiler,
   parent: object,
@@ -53,7 +53,10 @@ function walkUserFiles(compiler: Compiler, sources: readonly Source[], visit: (n
   walk(compiler, files, (node) => void visit(node));
 }
 
-/** The compiler ignores a decorator that it does not know, so a timer would become a command that nothing calls. */
+/**
+ * Throws for a tag that is written as a decorator. The compiler would ignore it, so a timer would become a command that
+ * nothing calls.
+ */
 export function refuseDecoratorTags(compiler: Compiler, sources: readonly Source[]): void {
   walkUserFiles(compiler, sources, (node) => {
     const name = node instanceof compiler.frontend.DecoratorNode ? node.name.range.toString() : "";

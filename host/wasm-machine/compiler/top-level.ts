@@ -9,7 +9,7 @@ import { type Compiled, LIBRARY_PATH } from "./assemblyscript.js";
 import { DATA_END_EXPORT } from "./entry.js";
 
 export const START_EXPORT = "start";
-/** Ends an endless loop. */
+/** The time limit for a source's top level, which ends an endless loop. */
 const TIMEOUT_MS = 10_000;
 /** WAMR wants the end of memory at a multiple of this. */
 const ALIGNMENT = 16;
@@ -23,7 +23,7 @@ export interface TopLevel {
   readonly memory: Buffer;
   /** The end of the static data and of the objects. */
   readonly end: number;
-  /** By the compiler's names. */
+  /** The values of the globals, by the compiler's names. */
   readonly globals: ReadonlyMap<string, number | bigint>;
   /** The length of each piece of static data, by its address. */
   readonly segments: ReadonlyMap<number, number>;
@@ -57,7 +57,8 @@ function instantiate(bytes: Uint8Array): WebAssembly.Exports {
 }
 
 /**
- * @param texts of the source's assertions
+ * Runs a source's top level, and returns the machine's initial state.
+ * @param texts the texts of the source's assertions
  * @throws {MachineFileError} if the top level traps or does not end
  */
 export function runTopLevel({ globals, module }: Compiled, texts: ReadonlySet<string>): TopLevel {

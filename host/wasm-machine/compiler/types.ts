@@ -14,7 +14,7 @@ export interface RecordField {
   readonly type: Type;
   readonly offset: number;
   readonly identifier: Node;
-  /** The compiler's name for its enum. */
+  /** The compiler's name for the field's enum, if it has one. */
   readonly enumId: string | undefined;
 }
 

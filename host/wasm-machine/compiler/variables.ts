@@ -11,7 +11,7 @@ import { errorAt, mayBeAssigned, tagOf } from "./syntax.js";
 import type { TopLevel } from "./top-level.js";
 import { boundedText, fieldsOf, isArray, isText, nameOf, scalarOf } from "./types.js";
 
-/** Before an object: its class and its length. */
+/** The size of the header before an object, which has its class and its length. */
 export const HEAD_BYTES = 8;
 /** The fields of an `Array` or a typed array. Only the former has a length. */
 const ViewAt = { DATA: 4, BYTES: 8, LENGTH: 12 } as const;
@@ -22,7 +22,7 @@ const TYPES =
 /** An address, or the name of a global, which gets its address later. */
 export type Place = number | string;
 
-/** As in runtime.ts. */
+/** A reference in the state, and the fixed address, `home`, of its object. It mirrors the class Slot of runtime.ts. */
 export interface Slot {
   readonly parent: number;
   readonly place: Place;
@@ -31,7 +31,7 @@ export interface Slot {
   readonly maxBytes: number;
 }
 
-/** A value on the way through a variable. */
+/** A value that is reached while a variable's fields and elements are walked. */
 interface Site {
   readonly path: string;
   readonly type: Type;
@@ -116,7 +116,10 @@ export class InitialState {
     return { data };
   }
 
-  /** A machine of interface 1 may have any variable, but an upgrade does not copy it. */
+  /**
+   * Handles a value that cannot keep its address. A typed machine is refused. A machine of interface 1 may have such a
+   * value, but an upgrade does not copy it.
+   */
   #unsupported({ identifier, path, type }: Site, flaw = `has the type ${nameOf(type)}, but ${TYPES}`): Shape {
     if (this.isTyped) throw errorAt(identifier, `${path} ${flaw}`);
     return { opaque: nameOf(type) };
@@ -142,6 +145,7 @@ export class InitialState {
   }
 
   /**
+   * Records the slot of a reference that the machine may replace.
    * @param bytes of an object that may replace this one; 0 if none may
    * @returns the parent for the references in the object
    */

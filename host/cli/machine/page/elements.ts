@@ -49,7 +49,10 @@ function textOf(field: Field, value: unknown): string {
   return member === undefined ? String(value ?? "not a number") : titleOf(member[0]);
 }
 
-/** The schema has no dates. A field counts as one if its name says so, and its value is a date from 2001 to 2096 in ms. */
+/**
+ * Whether a field is shown as a date. The schema has no dates, so its name must suggest one, and its value must be a
+ * date from 2001 to 2096 in ms.
+ */
 function isDate({ name, type }: Field, value: number): boolean {
   return type.endsWith("64") && /(^|\.)(at|time)$|(At|Time)$/.test(name) && value > 1e12 && value < 4e12;
 }

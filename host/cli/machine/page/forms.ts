@@ -12,7 +12,7 @@ interface Control {
   read(): unknown;
 }
 
-/** A call without parameters is one button. Any other opens when it is tapped. */
+/** The form for a call. Without parameters it is one button, and otherwise it opens when it is tapped. */
 export function callForm(call: Call, send: Send): HTMLElement {
   const controls = call.parameters.map((field) => ({ field, ...controlOf(field) }));
   const labels = controls.map(({ field, input }) => element("label", {}, titleOf(field.name || "text"), input));
