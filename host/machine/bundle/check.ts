@@ -1,6 +1,7 @@
 /** The process in which `metalraft bundle` runs a new bundle as a member will. Its one argument is a {@link CheckRequest} as JSON. */
 
 import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { codeOf, describeError } from "../../base/fs-errors.js";
 import type { Machine } from "../machine.js";
@@ -14,6 +15,8 @@ const MAX_REASON_LENGTH = 200;
 /** The codes and messages of Node, of the loaders of native drivers, and of SQLite. Many such errors have no code. */
 const MISSING_DRIVER = /MODULE_NOT_FOUND|UNKNOWN_BUILTIN|DLOPEN|NODE_MODULE_VERSION|bindings file|native (build|bind)/;
 const MISSING_FILE = /ENOENT|EACCES|no such file|unable to open database|directory does not exist|could not be found/i;
+/** The errors of JavaScript and SQLite that no variable can mend. */
+const TYPO = /is not a (function|constructor)|syntax error|no such (table|column)/;
 
 export interface CheckRequest {
   readonly bundle: string;
@@ -24,7 +27,7 @@ export interface CheckRequest {
   readonly report: string;
 }
 
-/** `openFailure` says why the database could not be opened. Members may have the driver or the file that it needs. */
+/** `openFailure` says why the database could not be opened. Members may have the driver, file or variable that it needs. */
 export type CheckReport =
   | { readonly name: string; readonly version: number; readonly isWasm: boolean; readonly openFailure?: string }
   | { readonly failure: string; readonly code?: string | undefined; readonly step?: Step | undefined };
@@ -32,6 +35,9 @@ export type CheckReport =
 type Step = "opening the database" | "initial()";
 
 const { application, bundle, report, scratch }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
+const environment = process.env;
+const unsetReads = new Set<string>();
+let isEnvironmentCopied = false;
 
 function finish(result: CheckReport): never {
   writeFileSync(report, JSON.stringify(result));
@@ -50,12 +56,36 @@ function lacksDriverOrFile(error: unknown): boolean {
   return MISSING_DRIVER.test(text) || MISSING_FILE.test(text);
 }
 
-/** Whether the error names an unset variable that the bundle reads, as in a build stage without secrets. */
-function lacksVariable(error: unknown): boolean {
-  if (error instanceof ReferenceError) return false;
-  const code = readFileSync(join(bundle, CODE), "utf8");
-  const names = describeError(error).match(/\b[A-Z][A-Z\d_]+\b/g) ?? [];
-  return names.some((name) => !process.env[name] && new RegExp(`env(\\.|\\[")${name}\\b`).test(code));
+/** Records the reads of unset variables. No search of the code could know all the ways to spell such a read. */
+function watchEnvironment(): void {
+  const noted = (name: string | symbol) => {
+    if (typeof name === "string" && !environment[name]) unsetReads.add(name);
+    return name;
+  };
+  process.env = new Proxy(environment, {
+    get: (_, name) => Reflect.get(environment, noted(name)),
+    has: (_, name) => noted(name) in environment,
+    getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(environment, noted(name)),
+    ownKeys() {
+      isEnvironmentCopied = true;
+      return Reflect.ownKeys(environment);
+    },
+    set: (_, name, value) => Reflect.set(environment, name, value),
+  });
+  syncBuiltinESMExports();
+}
+
+/** The unset variables that may explain an error, as in a build stage without secrets. */
+function missingVariables(error: unknown): string[] {
+  const text = describeError(error);
+  if (error instanceof ReferenceError || TYPO.test(`${codeOf(error)} ${text}`)) return [];
+  // Node and packages read many optional variables. esbuild starts each module with a comment that has its path.
+  const modules = readFileSync(join(bundle, CODE), "utf8").split(/^\/\/ /m);
+  const ownCode = modules.filter((code) => !/^.*node_modules\//.test(code));
+  const words = new Set([text, ...ownCode].join(" ").match(/\w+/g));
+  // The reads of a copy are invisible, so only the error can name its variables.
+  const ofCopy = isEnvironmentCopied ? (text.match(/\b[A-Z][A-Z\d_]+\b/g) ?? []) : [];
+  return [...new Set([...unsetReads, ...ofCopy])].filter((name) => words.has(name) && !environment[name]);
 }
 
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */
@@ -90,9 +120,11 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
     return passed;
   } catch (error) {
     if (!isOpening) fail(error, "initial()");
-    if (!lacksDriverOrFile(error) && !lacksVariable(error)) fail(error, "opening the database");
+    const missing = lacksDriverOrFile(error) ? undefined : missingVariables(error);
+    if (missing?.length === 0) fail(error, "opening the database");
     afterOpening();
-    return { ...passed, openFailure: describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ") };
+    const reason = describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ");
+    return { ...passed, openFailure: missing === undefined ? reason : `${reason}; unset: ${missing.join(", ")}` };
   }
 }
 
@@ -103,6 +135,7 @@ process.on("worker", (worker) => {
   workers.push(new Promise((resolve) => worker.once("online", resolve).once("exit", resolve)));
 });
 
+watchEnvironment();
 const result = await tryInitial(await loadBundle(bundle, { application }).catch(fail));
 // Node announces a new worker thread in a later tick.
 await new Promise(setImmediate);

@@ -214,16 +214,25 @@ it.each([
   ['throw new Error("no driver", { cause: "Could not locate the bindings file" })', 0, "opened here (no driver: Could"],
   ['require("node:fs").statSync("key")', 0, "opened here (ENOENT"],
   ['if (!process.env.DB_KEY) throw new Error("DB_KEY is not set")', 0, "opened here (DB_KEY"],
+  ['const { DB_KEY } = process.env; if (!DB_KEY) throw new Error("no key")', 0, "(no key; unset: DB_KEY)"],
+  ['Buffer.from(env["db_" + "key"], "hex")', 0, "Received undefined; unset: db_key)"],
+  ['if (!("DB_KEY" in process.env)) throw new Error("no key")', 0, "unset: DB_KEY)"],
+  ['if (!{ ...process.env }.DB_KEY) throw new Error("set DB_KEY")', 0, "unset: DB_KEY)"],
+  ['process.env.DB_KEY = "a"; if (process.env.DB_KEY) throw new Error("DB_KEY is short")', 1, "fails: DB_KEY is"],
+  ["process.env.DB_KEY ?? Math.rnd()", 1, "fails: Math.rnd is not a function"],
   ["process.exit(7)", 0, "opened here (the process ends"],
   ["new Databse()", 1, "opening the database fails: Databse is not defined"],
   [`throw new Error('near "PRAGM": syntax error')`, 1, "opening the database fails: near"],
 ])("forgives only a missing driver, file or variable when it opens the database: %s", async (open, code, message) => {
   const project = new Project().write({
     "src/machine.ts": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
+      import { env } from "node:process";
       const store = sqliteStore(() => { ${open}; });
       export const jobs = defineDurableMachine({ name: "jobs", ...store, initial() {}, commands: { run() {} } });`,
   });
   const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
   expect(await build()).toMatchObject({ code, stderr: expect.stringContaining(message) });
-  expect(await build("--no-initial", "--allow", "DB_KEY")).toMatchObject({ code: 0, stderr: "" });
+  expect(
+    await build("--no-initial", ...["DB_KEY", "db_key", "src/machine.ts"].flatMap((name) => ["--allow", name])),
+  ).toMatchObject({ code: 0, stderr: "" });
 });
