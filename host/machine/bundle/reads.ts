@@ -62,6 +62,14 @@ const SQL_RULES: readonly Rule[] = [
   ["random", "SQL's random()", sql(String.raw`random\s*\(\s*\)|randomblob\s*\(`)],
 ];
 const QUOTED_OR_COMMENT = new RegExp(`'[^']*'|"[^"]*"|${COMMENT.source}`, "g");
+/** In SQL, only these words can stand before an expression. After any other, as in "Invalid date ()", it is prose. */
+const BEFORE_EXPRESSION =
+  "all|and|as|between|by|case|default|distinct|else|from|glob|having|in|is|like|limit|match|not|offset|on|or|regexp|" +
+  "returning|select|then|when|where";
+const AFTER_OTHER_WORD = new RegExp(String.raw`(?<=\b(?!(${BEFORE_EXPRESSION})\b)[a-z]\w*\s+)`, "iy");
+/** Prose puts a space before a parenthesis, so such a call counts only in a text with a keyword. */
+const SPACED_CALL = /^(date|time|random)\s+\((?!\s*['"])/i;
+const SQL_KEYWORD = /\b(select|insert|update|default|values|where|order\s+by)\b/i;
 
 export interface Read {
   readonly name: string;
@@ -96,7 +104,8 @@ export function readsInCode(code: string, sourceMap: string, paths: readonly str
 }
 
 export function readsInSql(text: string): Read[] {
-  return matchSql(text).map(({ index, ...read }) => ({ ...read, line: linesBefore(text, index) + 1 }));
+  const breaks = lineBreaksOf(text);
+  return matchSql(text).map(({ advice, index, name }) => ({ advice, name, line: countBelow(breaks, index) + 1 }));
 }
 
 function readsAt(tree: SyntaxTree, node: AnyNode, parent: AnyNode | undefined): Omit<Read, "line">[] {
@@ -127,14 +136,20 @@ function fixedPathOf(tree: SyntaxTree, argument: AnyNode | undefined): string {
 function readsInString(node: AnyNode, parent: AnyNode | undefined) {
   if (parent?.type === "TemplateLiteral" || (parent?.type === "BinaryExpression" && parent.operator === "+")) return [];
   let text = "";
-  const parts = partsOf(node).map((part) => {
+  const parts = partsOf(node);
+  const starts = parts.map((part) => {
     const start = text.length;
     text += textOf(part) ?? "?";
-    return { part, start };
+    return start;
   });
-  return (text === "?" ? [] : matchSql(text)).map(({ index, ...read }) => {
-    const { part = node, start = 0 } = parts.findLast((each) => each.start <= index) ?? {};
-    return { ...read, part, linesBelow: part.type === "Literal" ? 0 : linesBefore(text.slice(start), index - start) };
+  if (text === "?") return [];
+  const [breaks, hasKeyword] = [lineBreaksOf(text), SQL_KEYWORD.test(text)];
+  return matchSql(text).flatMap(({ advice, index, isSpaced, name }) => {
+    if (isSpaced && !hasKeyword) return [];
+    const at = countBelow(starts, index + 1) - 1;
+    const part = parts[at] ?? node;
+    const linesBelow = part.type === "Literal" ? 0 : countBelow(breaks, index) - countBelow(breaks, starts[at] ?? 0);
+    return { advice, name, part, linesBelow };
   });
 }
 
@@ -152,10 +167,25 @@ function textOf(node: AnyNode): string | undefined {
 function matchSql(text: string) {
   const unquoted = text.replace(QUOTED_OR_COMMENT, (match) => " ".repeat(match.length));
   return SQL_RULES.flatMap(([kind, name, pattern]) =>
-    [...text.matchAll(pattern)].map(({ index }) => ({ name, advice: ADVICE[kind], index })),
-  ).filter(({ index }) => unquoted[index] !== " ");
+    [...text.matchAll(pattern)].flatMap(({ 0: match, index }) => {
+      AFTER_OTHER_WORD.lastIndex = index;
+      if (unquoted[index] === " " || AFTER_OTHER_WORD.test(unquoted)) return [];
+      return { name, advice: ADVICE[kind], index, isSpaced: SPACED_CALL.test(match) };
+    }),
+  );
 }
 
-function linesBefore(text: string, index: number): number {
-  return text.slice(0, index).split("\n").length - 1;
+function lineBreaksOf(text: string): number[] {
+  return Array.from(text.matchAll(/\n/g), ({ index }) => index);
+}
+
+/** How many of the ascending positions lie below a limit. A seed file may have a read in each of its rows. */
+function countBelow(positions: readonly number[], limit: number): number {
+  let [low, high] = [0, positions.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((positions[middle] as number) < limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -7,6 +7,7 @@ const MAX_DEPTH = 20;
 /** esbuild renames `require`, and compilers wrap its result. */
 const REQUIRE = /^(__)?require\d*$/;
 const INTEROP = /^(__importDefault|__importStar|__toESM|_interopRequire)/;
+const GLOBAL_OBJECTS = ["globalThis", "global", "self", "window"];
 
 export class SyntaxTree {
   /** Every node with its parent. Destructuring, as in `const { now } = Date`, adds a node for `Date.now`. */
@@ -92,6 +93,6 @@ const keyOf = (node: object) => ("name" in node ? String(node.name) : literalOf(
 const specifierOf = (node: object) => literalOf(node).replace(/^node:/, "");
 
 function qualify(owner: string, key: string): string {
-  if (owner === "globalThis" || owner === "global") return key;
+  if (GLOBAL_OBJECTS.includes(owner)) return key;
   return key === "default" ? owner : `${owner}.${key}`;
 }

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { buildBundle } from "../../../../host/machine/bundle/build.js";
+import { readsInSql } from "../../../../host/machine/bundle/reads.js";
 import { Project } from "./project.js";
 
 const PRELUDE = `import nodeCrypto, { randomUUID as newId } from "node:crypto";
@@ -40,6 +41,10 @@ test.each([
   ["() => { crypto.getRandomValues(now); }", "crypto.getRandomValues()"],
   ["({ at: (Date.now() / 1000) | 0 })", "Date.now()"],
   ["crypto.randomUUID()", "crypto.randomUUID()"],
+  ["self.crypto.getRandomValues(now)", "crypto.getRandomValues()"],
+  ["window.performance.now()", "performance.now()"],
+  ['"select date ()"', "date() with the implicit time 'now'"],
+  ["now.sql`date ('now')`", "SQL's 'now'"],
   ["nodeCrypto.randomBytes(8)", "crypto.randomBytes()"],
   ['() => { const { randomInt } = require("crypto"); return randomInt(6); }', "crypto.randomInt()"],
   ['async () => (await import("node:crypto"))?.["randomInt"](6)', "crypto.randomInt()"],
@@ -71,6 +76,8 @@ test.each([
   "[now.string().nanoid(), now.crypto.randomUUID(), now.readFile('a'), now.performance.now()]",
   "(Date, { Math }, newId, dayjs) => { now = now.next; return [new Date(), Math.random(), newId(), dayjs(), now()]; }",
   `\`SELECT datetime(\${now}), strftime('%s', at), 'random()', :current_time -- CURRENT_TIMESTAMP\``,
+  `["Invalid date ()", "Select a time (or 'now')", "Error: date ()", "date and time ()", "never call random()"]`,
+  '"the field current_time is missing"',
 ])("is silent about %s", async (expression) => {
   expect(await warningsOf(expression)).toEqual([]);
 });
@@ -80,6 +87,11 @@ test("gives the lines within a template", async () => {
     expect.stringContaining("rules.ts:9 uses CURRENT_TIMESTAMP"),
     expect.stringContaining("rules.ts:11 uses SQL's 'now'"),
   ]);
+});
+
+test("finds the line of each read in a seed file with 100,000 rows", () => {
+  const reads = readsInSql("INSERT INTO days VALUES (CURRENT_TIMESTAMP);\n".repeat(100_000));
+  expect([reads.length, reads.every(({ line }, at) => line === at + 1)]).toEqual([100_000, true]);
 });
 
 test("keeps the names for --allow, and reports an alias only where it is defined", async () => {
