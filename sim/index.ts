@@ -82,6 +82,7 @@ export {
 export type { ConformanceCase } from "./conformance/case.js";
 export { type StorageFixture, type StoragePlace, storageConformance } from "./conformance/storage.js";
 export { type TransportFixture, type TransportPlace, transportConformance } from "./conformance/transport.js";
+export type { DiagramPart } from "./core-world/drawing.js";
 export { INJECTED_FAULTS, type InjectedCounts, type InjectedFault } from "./core-world/driver/injected.js";
 export { formatFaultMix, parseFaultMix, weightsOf } from "./core-world/faults/fault-mix.js";
 export { FAULTS, type Fault, RARER_FAULTS, USUAL_FAULTS } from "./core-world/faults/faults.js";

@@ -25,6 +25,13 @@ import {
 import { entrySizeAt, entrySizeOf } from "../../host/core/entry.js";
 import { isPacket, PacketType } from "../../host/transport/requests/format.js";
 
+const ROUND_OFFSETS: Readonly<Record<number, number>> = {
+  [MessageKind.APPEND]: Append.round,
+  [MessageKind.APPEND_REPLY]: AppendReply.round,
+  [MessageKind.INSTALL_SNAPSHOT]: InstallSnapshot.round,
+  [MessageKind.SNAPSHOT_REPLY]: SnapshotReply.round,
+};
+
 /** An entry before it is encoded. A string is its payload in UTF-8. */
 export interface EntrySpec {
   readonly term: number;
@@ -194,6 +201,13 @@ export function describeMessage(bytes: Uint8Array): string {
   }
   const term = getNumber(view, Header.term);
   return `${from} -> ${to} ${describeBody(view, view.getUint8(Header.kind), view.getUint32(Header.flags, true), `t${term}`)}`;
+}
+
+/** " round=7" for a message that has or echoes a heartbeat round, and otherwise "". A read waits for a new round. */
+export function describeRound(bytes: Uint8Array): string {
+  const offset = ROUND_OFFSETS[bytes[Header.kind] ?? 0];
+  if (offset === undefined || bytes.length < Header.size + offset + 8) return "";
+  return ` round=${getNumber(new DataView(bytes.buffer, bytes.byteOffset), Header.size + offset)}`;
 }
 
 function describeBody(view: DataView, kind: number, flags: number, term: string): string {

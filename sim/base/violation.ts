@@ -21,10 +21,13 @@ export class InvariantViolation extends Error {
     readonly circumstances: Circumstances,
     /** The message's last line, which says what to do next. */
     hint?: string,
+    /** The message's start, if a mistake of the test explains the violation. */
+    preface = "",
   ) {
     const { seed, step, actions } = circumstances;
     const where = `step ${step}${seed === null ? "" : ` of seed ${seed}`}`;
-    super(`${rule}: ${detail} (${where})\n  ${actions.join("\n  ")}${hint === undefined ? "" : `\n${hint}`}`);
+    const end = hint === undefined ? "" : `\n${hint}`;
+    super(`${preface}${rule}: ${detail} (${where})\n  ${actions.join("\n  ")}${end}`);
   }
 }
 

@@ -4,11 +4,11 @@
  * while it leads, and empty while it is down. Messages are drawn where they arrive:
  *
  *           1      2      3
- *    4      #------>o      |    1 -> 2 APPEND t1 prev=0/0 entries=1:1(NOOP) commit=0
+ *    4      #------>o      |    1 -> 2 APPEND t1 prev=0/0 entries=1:1(NOOP) commit=0 round=1
  */
 
 import { Role, RoleName, StatusCodeName } from "../../host/core/abi.js";
-import { describeMessage } from "../base/messages.js";
+import { describeMessage, describeRound } from "../base/messages.js";
 import { DAMAGE_NAMES } from "./faults/damage.js";
 import type { Envelope } from "./network.js";
 import type { SimNode } from "./sim-node.js";
@@ -45,11 +45,23 @@ interface Row {
   readonly number?: number;
 }
 
+/** The part of a run that a diagram shows. By default, it shows all that is recorded. */
+export interface DiagramPart {
+  /** The number of the first step, as in the diagram's left column. */
+  readonly from?: number | undefined;
+  /** The number of the last step. */
+  readonly to?: number | undefined;
+  /** At most so many lines, from the end of that range. */
+  readonly last?: number | undefined;
+}
+
 /** Records a run. Most scenarios are never drawn, so the layout waits until `lines` is called. */
 export class Drawing {
   readonly #rows: Row[] = [];
   #world: World | null = null;
   #steps = 0;
+  /** The number of rows that were removed from the start. */
+  #dropped = 0;
   /** Rows share this array, so it is replaced and never changed. */
   #seen: readonly Seen[] = [];
   /** The effects of the latest step that have no row yet. */
@@ -57,8 +69,14 @@ export class Drawing {
   /** The line of the message that each envelope was last sent with. Envelopes are reused, so this stays small. */
   readonly #messages = new Map<Envelope, string>();
 
-  /** @param mergesTime whether successive steps that move all clocks share one line */
-  constructor(readonly mergesTime = false) {}
+  /**
+   * @param mergesTime whether successive steps that move all clocks share one line
+   * @param maxRows the number of latest rows that can be drawn
+   */
+  constructor(
+    readonly mergesTime = false,
+    readonly maxRows = Number.POSITIVE_INFINITY,
+  ) {}
 
   begin(world: World): void {
     this.#world = world;
@@ -66,7 +84,7 @@ export class Drawing {
     const onSend = (envelope: Envelope, isLost: boolean) => {
       const message = describeMessage(envelope.bytes);
       this.#messages.set(envelope, message);
-      this.#effects.push((isLost ? "  lost: " : "  sent: ") + message);
+      this.#effects.push((isLost ? "  lost: " : "  sent: ") + message + describeRound(envelope.bytes));
     };
     for (const envelope of world.network.inFlight()) onSend(envelope, false);
     world.network.onSend = onSend;
@@ -80,6 +98,7 @@ export class Drawing {
   /** Adds a step that is about to be taken. */
   step(step: Step): void {
     this.#consequences();
+    if (this.#rows.length >= 2 * this.maxRows) this.#dropOldRows();
     const last = this.#rows.at(-1)?.step;
     const merges = this.mergesTime && movesAllClocks(step) && movesAllClocks(last);
     if (merges) this.#rows.pop();
@@ -98,11 +117,30 @@ export class Drawing {
     this.#effects.push(text);
   }
 
-  /** The diagram so far. */
-  lines(): string[] {
+  /** The diagram so far, or a part of it. A line stands in for the rows that are missing at either end. */
+  lines({ from = 0, last = Number.POSITIVE_INFINITY, to = Number.POSITIVE_INFINITY }: DiagramPart = {}): string[] {
     this.#consequences();
-    const ids = this.#seen.map((_, i) => `${i + 1}`);
-    return [layOut(["", ...ids], ""), ...this.#rows.map(drawRow)];
+    this.#dropOldRows();
+    const rows = this.#rows;
+    const firstAfter = (step: number) => {
+      const at = rows.findIndex(({ number = 0 }) => number > step);
+      return at < 0 ? rows.length : at;
+    };
+    const end = firstAfter(to);
+    const start = Math.min(end, Math.max(from > 1 ? firstAfter(from - 1) : 0, end - last));
+    const missing = (count: number, why: string) =>
+      count > 0 ? [`... ${count} ${count > 1 ? "lines" : "line"} ${why}`] : [];
+    return [
+      layOut(["", ...this.#seen.map((_, i) => `${i + 1}`)], ""),
+      ...missing(this.#dropped, `dropped: only the last ${this.maxRows} are kept`),
+      ...missing(start, "not shown"),
+      ...rows.slice(start, end).map(drawRow),
+      ...missing(rows.length - end, "not shown"),
+    ];
+  }
+
+  #dropOldRows(): void {
+    this.#dropped += this.#rows.splice(0, Math.max(0, this.#rows.length - this.maxRows)).length;
   }
 
   /** Adds what has changed since the last time. */
@@ -123,7 +161,7 @@ export class Drawing {
     const { network } = this.#open();
     const matches = (one: Envelope) => one.nth === nth && one.from === from && one.to === to;
     const envelope = network.link(from, to).messages.find(matches) ?? network.heldUp.find(matches);
-    return envelope === undefined ? `${from} -> ${to}` : this.describe(envelope);
+    return envelope === undefined ? `${from} -> ${to}` : this.describe(envelope) + describeRound(envelope.bytes);
   }
 
   #open(): World {

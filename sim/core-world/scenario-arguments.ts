@@ -6,6 +6,7 @@ import { MemberRole, PlanLimit } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import type { Capacity } from "../../host/core/plan.js";
 import { type EntrySpec, encodeEntries } from "../base/messages.js";
+import type { DiagramPart } from "./drawing.js";
 import type { NodeSetup } from "./node/setup.js";
 import { TINY_CAPACITY } from "./settings.js";
 
@@ -82,6 +83,13 @@ function setupOf(node: string, start: Start, synchronous: boolean): NodeSetup {
       warnOfArgument(`a payload of ${node} is ${kindOf(payload)}: give a string or a Uint8Array`);
   }
   const term = start.term ?? entries.reduce((highest, entry) => Math.max(highest, entry.term), 0);
+  const series = [1, ...entries.map((entry) => entry.term), term];
+  if (entries.length > 0 && series.some((each, i) => each < (series[i - 1] ?? 0))) {
+    const advice = "give terms from 1 up that never fall, and none above the node's own term";
+    throw new RangeError(
+      `${node} has term ${term} and a log with the terms ${series.slice(1, -1).join(", ")}: ${advice}`,
+    );
+  }
   return { synchronous, ...setup, term, entries: encodeEntries(entries) };
 }
 
@@ -91,6 +99,14 @@ export function configurationOf(members: readonly MemberInfo[], flags = 0): Uint
   checkWhole("flags (bits of abi.ConfigurationFlag)", flags);
   for (const member of members) checkKeys(`member ${member.id}`, member, ["id", "roles", "address", "priority"]);
   return configuration;
+}
+
+/** Warns of a wrong argument of `diagram`, and returns one that it can use. */
+export function checkPart(part: DiagramPart | undefined): DiagramPart {
+  checkKeys("the argument of diagram", part, ["from", "to", "last"]);
+  const { from, last, to } = part ?? {};
+  for (const [name, value] of Object.entries({ from, to, last })) checkWhole(`${name} of diagram`, value);
+  return { from, to, last };
 }
 
 export function warnOfArgument(message: string): void {

@@ -12,13 +12,14 @@ import {
   TimerKind,
 } from "../../host/core/abi.js";
 import type { MemberInfo } from "../../host/core/configuration.js";
-import { describeMessage, membersOf } from "../base/messages.js";
+import { describeMessage, describeRound, membersOf } from "../base/messages.js";
 import { InvariantViolation } from "../base/violation.js";
 import type { CoreState, CoreUnderTest } from "../engines/core-under-test.js";
-import { Drawing } from "./drawing.js";
+import { type DiagramPart, Drawing } from "./drawing.js";
 import { RecordingMachine } from "./machine.js";
 import type { Envelope, Link } from "./network.js";
 import {
+  checkPart,
   checkWhole,
   configurationOf,
   type ScenarioOptions,
@@ -39,7 +40,9 @@ const DELIVERIES = 10_000;
  * from.
  */
 const FIRINGS = 3;
-const HINT = "To see the whole run, catch this error and print the scenario's diagram().";
+/** The diagram keeps so many of its latest lines, which take a few MB. */
+const DIAGRAM_LINES = 20_000;
+const HINT = "To see the run, catch this error and print the scenario's diagram().";
 const encoder = new TextEncoder();
 
 /**
@@ -65,11 +68,11 @@ export class Scenario {
   /** Bytes of the first message of a link that have arrived. */
   readonly #arrived = new Map<Link, number>();
   /** When the messages in flight arrive, in ms of `live`, by their number. */
-  readonly #arrivals = new Map<number, number>();
+  #arrivals = new Map<number, number>();
   #lived = 0;
   #lines: string[] = [];
   readonly #heldLinks = new Set<Link>();
-  readonly #drawing = new Drawing(true);
+  readonly #drawing = new Drawing(true, DIAGRAM_LINES);
   /** Undefined while the nodes start. */
   readonly #assumptions: Assumptions | undefined;
 
@@ -101,6 +104,8 @@ export class Scenario {
     this.#drawing.note(`broken: ${rule}: ${detail}`);
     const mistake = this.#assumptions.mistakeBehind(rule);
     if (mistake === undefined) return new InvariantViolation(rule, detail, circumstances, HINT);
+    // A script may provoke a stale read on purpose, and expect the violation.
+    if (rule === "linearizable reads") return new InvariantViolation(rule, detail, circumstances, HINT, `${mistake}\n`);
     return new Error(`${mistake}\nAs a result, ${detail}.\n${HINT}`);
   }
 
@@ -361,7 +366,7 @@ export class Scenario {
    */
   inject(message: Uint8Array): string {
     this.#lines.push(describeMessage(message));
-    this.#drawing.note(`inject ${describeMessage(message)}`);
+    this.#drawing.note(`inject ${describeMessage(message)}${describeRound(message)}`);
     return statusOf(this.world.inject(message));
   }
 
@@ -426,13 +431,15 @@ export class Scenario {
   }
 
   /**
-   * The whole run so far as a space-time diagram, with a column for each node. It changes nothing, and also works after
-   * a violation.
+   * The run so far as a space-time diagram, with a column for each node. It changes nothing, and also works after a
+   * violation. Only the last 20,000 lines are kept.
    * @example
    * console.log(cluster.diagram());
+   * console.log(cluster.diagram({ from: 120, to: 150 })); // these steps
+   * console.log(cluster.diagram({ last: 40 })); // the last 40 lines
    */
-  diagram(): string {
-    return this.#drawing.lines().join("\n");
+  diagram(part?: DiagramPart): string {
+    return this.#drawing.lines(checkPart(part)).join("\n");
   }
 
   // Steps that combine several others.
@@ -544,10 +551,12 @@ export class Scenario {
   /** A ms passes on every link. Messages arrive in order, each with its last byte, and not before its time. */
   #transmit(): void {
     this.#lived++;
+    // A new map forgets the messages that have arrived or were lost.
+    const known = this.#arrivals;
+    this.#arrivals = new Map();
     for (const link of this.world.network.links) {
-      for (const { serial } of link.messages) {
-        if (!this.#arrivals.has(serial)) this.#arrivals.set(serial, this.#lived + this.latency);
-      }
+      for (const { serial } of link.messages)
+        this.#arrivals.set(serial, known.get(serial) ?? this.#lived + this.latency);
       if (this.#heldLinks.has(link)) continue;
       let arrived = (this.#arrived.get(link) ?? 0) + this.bandwidth;
       for (let [next] = link.messages; next !== undefined && next.length <= arrived; [next] = link.messages) {

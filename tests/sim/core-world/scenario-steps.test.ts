@@ -113,7 +113,7 @@ it("no script accuses the correct core", { timeout: 600_000 }, () => {
       } catch (error) {
         const { message, name } = error as Error;
         if (name === "Error" && IMPOSSIBLE.test(message)) continue;
-        if (name !== "Error" || !MISTAKE.test(message)) failures.push(`seed ${seed}: ${message.split("\n")[0]}`);
+        if (!MISTAKE.test(message)) failures.push(`seed ${seed}: ${message.split("\n")[0]}`);
         if (message.startsWith("leases")) reached.add("stale read");
         break;
       }

@@ -2,6 +2,7 @@
 
 import { expect, it, onTestFinished, vi } from "vitest";
 import { MemberRole, MessageKind } from "../../../host/core/abi.js";
+import type { DiagramPart } from "../../../sim/core-world/drawing.js";
 import { Scenario } from "../../../sim/core-world/scenario.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { FalsifiedCore, withoutBarrier } from "./falsified-core.js";
@@ -24,6 +25,9 @@ it.each<[string, (cluster: Scenario) => unknown]>([
   ["node 2 has no heartbeat timer running: it is FOLLOWER", (cluster) => cluster.heartbeat(2)],
   ["no link to itself", (cluster) => cluster.holdLink(2, 2)],
   ["leads to the given logs", () => led({ nodes: [{ terms: [1, 2] }, { terms: [2, 2] }] })],
+  ["node 2 has term 2 and a log with the terms 2, 1: give", () => led({ nodes: [{}, { terms: [2, 1] }] })],
+  ["node 1 has term 1 and a log with the terms 2: give", () => led({ nodes: [{ term: 1, log: [{ term: 2 }] }] })],
+  ["a log with the terms 0, 1: give", () => led({ nodes: [{ terms: [0, 1] }] })],
   ["start the nodes with { term: 1 }", () => led({ nodes: [{}, {}, { terms: [1] }] })],
 ])("refuses a mistake with %j", (message, step) => {
   expect(() => step(new Scenario(new V8Core(), { nodes: 3 }))).toThrow(message);
@@ -45,6 +49,8 @@ it.each<[string, (cluster: Scenario) => unknown]>([
   ["ConfigurationFlag", (cluster) => cluster.reconfigure(1, [{ id: 1 }], "joint" as never)],
   ["heal has no argument 1", (cluster) => Reflect.apply(cluster.heal, cluster, [2])],
   ['give "index" or "lease"', (cluster) => cluster.read(1, "stale" as never)],
+  ["no option first", (cluster) => cluster.diagram({ first: 1 } as never)],
+  ["last of diagram is -1", (cluster) => cluster.diagram({ last: -1 })],
   ["crash keeps", (cluster) => cluster.crash(1, "all" as never)],
   ["2 or more different nodes", (cluster) => cluster.deliverAmong(1)],
   ["flushes only node 2", (cluster) => cluster.batch(2, () => cluster.propose(1, "a"))],
@@ -74,7 +80,8 @@ it.each([
   wait(cluster);
   if (cluster.world.elections === 1) cluster.expire(2);
   cluster.deliverAll();
-  expect(() => cluster.read(1, "lease")).toThrow(message);
+  const violation = { name: "InvariantViolation", rule: "linearizable reads", message: expect.stringMatching(message) };
+  expect(() => cluster.read(1, "lease")).toThrow(expect.objectContaining(violation));
 });
 
 it.each([0, 2])("holds a link's messages while time passes, at a latency of %d", (latency) => {
@@ -99,6 +106,48 @@ it("draws faults, and the messages that they lose", () => {
   expect(cluster.diagram()).toMatch(
     /cut 1 -> 2.*crashes.*"a".*lost: 1 -> 2.*because 3 is down.*restarts.* 5 ms pass$/s,
   );
+});
+
+it("draws the round that tells a stale reply from a fresh one, but keeps it out of the transcript", () => {
+  const cluster = led();
+  cluster.heartbeat(1);
+  cluster.deliver(1, 2);
+  const read = cluster.read(1);
+  cluster.deliver(1, 2);
+  cluster.transcript();
+  const replies = [1, 2].map(() => {
+    cluster.deliver(2, 1);
+    return { state: read.state, round: Number(/.*o<.* round=(\d+)/s.exec(cluster.diagram())?.[1]) };
+  });
+  const round = replies[1]?.round ?? 0;
+  expect(replies).toEqual([
+    { state: "waiting", round: round - 1 },
+    { state: "answered", round },
+  ]);
+  expect(cluster.transcript()).toBe("2 -> 1 APPENDED t1 match=1\n2 -> 1 APPENDED t1 match=1");
+});
+
+it("draws a part of a run, and counts the lines around it", () => {
+  const cluster = led();
+  const [head, ...all] = cluster.diagram().split("\n");
+  const [start, end] = ["3 ", "6 "].map((step) => all.findIndex((line) => line.startsWith(step))) as [number, number];
+  const gap = (count: number) => `... ${count} lines not shown`;
+  const part = (range: DiagramPart) => cluster.diagram(range).split("\n");
+  expect(part({ from: 3, to: 5 })).toEqual([head, gap(start), ...all.slice(start, end), gap(all.length - end)]);
+  expect(part({ to: 5, last: 2 })).toEqual([head, gap(end - 2), ...all.slice(end - 2, end), gap(all.length - end)]);
+  expect(part({ from: 1000 })).toEqual([head, gap(all.length)]);
+  expect(part({ from: 1, to: 1000, last: 1000 })).toEqual([head, ...all]);
+});
+
+it("keeps only the end of a long run, however often it is drawn, and says so", () => {
+  const [drawn, other] = [led(), led()];
+  for (let i = 0; i < 5; i++) {
+    for (const cluster of [drawn, other]) cluster.rounds(1, 1000);
+    drawn.diagram({ last: 0 });
+  }
+  const [, note, ...lines] = drawn.diagram().split("\n");
+  expect(note).toMatch(/^\.\.\. \d{5} lines dropped: only the last 20000 are kept$/);
+  expect([lines.length, other.diagram() === drawn.diagram()]).toEqual([20_000, true]);
 });
 
 it("draws the run up to a violation, which says so", () => {
