@@ -35,9 +35,9 @@ const ROUND_OFFSETS: Readonly<Record<number, number>> = {
 /** An entry before it is encoded. A string is its payload in UTF-8. */
 export interface EntrySpec {
   readonly term: number;
-  /** An EntryKind. Default NORMAL. */
+  /** The entry's EntryKind. Default NORMAL. */
   readonly kind?: number;
-  /** Default: empty. */
+  /** The entry's payload. Default: empty. */
   readonly payload?: string | Uint8Array;
 }
 
@@ -331,7 +331,7 @@ export function voterSets(
 }
 
 /**
- * "1:voter 2:learner".
+ * Formats a configuration in wire form as text: "1:voter 2:learner".
  * @example
  * console.log(describeConfiguration(encodeConfiguration([{ id: 1 }, { id: 2 }])));
  */

@@ -4,7 +4,7 @@
 export interface Circumstances {
   /** The run's seed; null when a test decided every step. */
   readonly seed: number | null;
-  /** Actions taken. */
+  /** The number of actions taken so far. */
   readonly step: number;
   /** The last actions, oldest first. */
   readonly actions: readonly string[];
