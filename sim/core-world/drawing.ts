@@ -16,7 +16,7 @@ import type { Step } from "./step.js";
 import { describeStep } from "./step-words.js";
 import type { World } from "./world.js";
 
-/** Characters of a column, and of a step's number. */
+/** The width of a column, and of a step's number, in characters. */
 const COLUMN = 7;
 const LANES: Readonly<Record<number, string>> = {
   [Role.FOLLOWER]: "|",
@@ -62,7 +62,7 @@ export class Drawing {
   #steps = 0;
   /** The number of rows that were removed from the start. */
   #dropped = 0;
-  /** Rows share this array, so it is replaced and never changed. */
+  /** The state of each node as last drawn. Rows share this array, so it is replaced and never changed. */
   #seen: readonly Seen[] = [];
   /** The effects of the latest step that have no row yet. */
   #effects: string[] = [];
@@ -143,7 +143,7 @@ export class Drawing {
     this.#dropped += this.#rows.splice(0, Math.max(0, this.#rows.length - this.maxRows)).length;
   }
 
-  /** Adds what has changed since the last time. */
+  /** Adds rows for the changes of the nodes' states since the last call. */
   #consequences(): void {
     const { nodes } = this.#open();
     const before = this.#seen;

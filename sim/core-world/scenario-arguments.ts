@@ -10,7 +10,7 @@ import type { DiagramPart } from "./drawing.js";
 import type { NodeSetup } from "./node/setup.js";
 import { TINY_CAPACITY } from "./settings.js";
 
-/** What a node starts with; entries are written as in the papers' figures. */
+/** The initial state of a node in a scenario. Entries are written as in the Raft papers' figures. */
 export interface Start extends Omit<NodeSetup, "entries"> {
   /** Terms of the log's entries, from index 1 on; the payload of each is "index/term". */
   readonly terms?: readonly number[];
@@ -28,7 +28,7 @@ export interface ScenarioOptions {
   readonly flags?: number;
   /** Differences from the default sizes and times, such as `electionTimeout` (100 ms) or `leaseDrift` (0). */
   readonly capacity?: Partial<Capacity>;
-  /** Writes become durable only when the scenario says so. */
+  /** Whether writes become durable only when the scenario says so. */
   readonly slowDisks?: boolean;
 }
 

@@ -10,7 +10,7 @@ import type { Step } from "./step.js";
 import type { World } from "./world.js";
 
 export class Assumptions {
-  /** The first mistake that has spoilt the logs. Any rule may break after it. */
+  /** The script's first mistake that has spoilt the logs. Any rule may break after it. */
   #mistake: string | undefined;
   /** The highest term in the given logs. */
   readonly #givenTerm: number;
@@ -30,7 +30,7 @@ export class Assumptions {
     this.#decided = new Set(setups.flatMap((setup, i) => (setup.isWitness === undefined ? [] : i + 1)));
   }
 
-  /** A step is about to be taken. */
+  /** Notes the jumps of clocks in a step that is about to be taken. */
   step(step: Step): void {
     if (step.do === "ADVANCE") this.#sinceJump = step.node === 0 ? this.#sinceJump + step.ms : 0;
     if (step.do !== "TIMER") return;
@@ -38,14 +38,14 @@ export class Assumptions {
     if ((deadlines[step.timer] ?? 0) > clock) this.#sinceJump = 0;
   }
 
-  /** A lease is shorter than an election timeout, so an earlier jump of a clock cannot affect this read. */
+  /** Notes a lease read that a clock's jump, or unequal timeouts, may make unsafe. Only a recent jump counts. */
   readsByLease(read: { readonly state: string }): void {
     const timeout = this.world.node(1).plan.electionTimeout;
     const timeoutsDiffer = this.world.nodes.some(({ plan }) => plan.electionTimeout !== timeout);
     if (timeoutsDiffer || this.#sinceJump < timeout) this.#unsafeReads.push(read);
   }
 
-  /** Unless its options do, the first configuration that names a node decides whether it is a witness. */
+  /** Decides whether a node is a witness by the first configuration that names it, unless its options do. */
   configures(members: readonly MemberInfo[]): void {
     for (const member of members) {
       const node = this.world.nodes[member.id - 1];
@@ -57,7 +57,7 @@ export class Assumptions {
     }
   }
 
-  /** The leader that wrote a given entry was elected by a majority, which elects nobody else up to that term. */
+  /** Notes a mistake if a node is elected in a term that the given logs already have, which no majority would allow. */
   leads(id: number, term: number): void {
     if (term > this.#givenTerm) return;
     this.#mistake ??=

@@ -35,10 +35,7 @@ export { CAPACITY, entriesOf, type ScenarioOptions, type Start } from "./scenari
 
 /** If the network is not quiet after this many deliveries, there is a bug. */
 const DELIVERIES = 10_000;
-/**
- * A timer must take effect after firing this many times: it is re-armed once for each leader that the node heard
- * from.
- */
+/** The firings within which a timer must take effect: it is re-armed once for each leader that the node heard from. */
 const FIRINGS = 3;
 /** The diagram keeps so many of its latest lines, which take a few MB. */
 const DIAGRAM_LINES = 20_000;
@@ -73,7 +70,7 @@ export class Scenario {
   #lines: string[] = [];
   readonly #heldLinks = new Set<Link>();
   readonly #drawing = new Drawing(true, DIAGRAM_LINES);
-  /** Undefined while the nodes start. */
+  /** The tracker of the assumptions that the script breaks; undefined while the nodes start. */
   readonly #assumptions: Assumptions | undefined;
 
   /** Starts the nodes on an engine, such as `new V8Core()`. */
@@ -119,7 +116,7 @@ export class Scenario {
     return this.node(id).core.state;
   }
 
-  /** Without this check, a step with a wrong id would do nothing, and its test would pass. */
+  /** Checks a step's node ids. Otherwise a step with a wrong id would do nothing, and its test would pass. */
   #expectNodes(step: string, ids: readonly (number | undefined)[], min = 0): void {
     for (const id of ids) if (id !== undefined) this.node(id);
     if (ids.length < min || ids.some((id, i) => id === undefined || ids.indexOf(id) < i))
@@ -163,7 +160,7 @@ export class Scenario {
     }
   }
 
-  /** Time passes on all nodes, so that none sticks to a leader any more. Then the node campaigns and wins. */
+  /** Elects a node: time passes on all nodes, so that none sticks to a leader, and then it campaigns and wins. */
   elect(id: number): void {
     this.forgetLeaders();
     this.expire(id);
@@ -171,18 +168,18 @@ export class Scenario {
     if (!this.node(id).leads) throw new Error(`node ${id} was not elected: ${this.describe(id)}`);
   }
 
-  /** Two election timeouts pass on all nodes; no timer fires. */
+  /** Lets two election timeouts pass on all nodes, without firing any timer. */
   forgetLeaders(): void {
     this.world.advanceAll(2 * Math.max(...this.world.nodes.map(({ plan }) => plan.electionTimeout)));
   }
 
-  /** Time passes on one node; no timer fires. */
+  /** Lets time pass on one node, without firing any timer. */
   advance(id: number, ms: number): void {
     expectWhole("ms", ms, 0, PlanLimit.NUMBER);
     this.world.advance(this.node(id), ms);
   }
 
-  /** The heartbeat timer of a leader fires. Only this node's clock moves. */
+  /** Fires a leader's heartbeat timer. Only this node's clock moves. */
   heartbeat(id: number): void {
     this.#fire(id, "HEARTBEAT");
   }
@@ -372,7 +369,7 @@ export class Scenario {
 
   // What can be observed.
 
-  /** "1:1 2:1 3:2": index and term of each entry that a node has written. */
+  /** The index and term of each entry that a node has written, as in "1:1 2:1 3:2". */
   log(id: number): string {
     const { written } = this.node(id).disk;
     return Array.from({ length: written.last }, (_, i) => `${i + 1}:${this.world.tree.term(written.at(i + 1))}`).join(
@@ -380,7 +377,7 @@ export class Scenario {
     );
   }
 
-  /** "2:x 4:y": index and payload of each entry applied since the start. */
+  /** The index and payload of each entry that a node has applied since its start, as in "2:x 4:y". */
   applied(id: number): string {
     const { machine } = this.node(id);
     if (!(machine instanceof RecordingMachine)) throw new Error("scenarios record what is applied");
@@ -388,8 +385,8 @@ export class Scenario {
   }
 
   /**
-   * "1 2 3L 4W 5O": the members of the configuration in force. O votes in the outgoing set, B in both; L is a
-   * learner, W a witness; P is to be promoted.
+   * The members of a node's configuration in force, as in "1 2 3L 4W 5O". O votes in the outgoing set, B in both; L is
+   * a learner, W a witness; P is to be promoted.
    */
   members(id: number): string {
     return membersOf(this.node(id).core.configuration())
@@ -402,7 +399,7 @@ export class Scenario {
     return this.state(id).quiescence !== 0;
   }
 
-  /** "LEADER t2 commit=3", or "DOWN". */
+  /** A node's state as text, such as "LEADER t2 commit=3", or "DOWN". */
   describe(id: number): string {
     if (!this.node(id).isUp) return "DOWN";
     const { role, term, commit, failure } = this.state(id);
@@ -423,7 +420,7 @@ export class Scenario {
     return this.node(id).held.map(describe);
   }
 
-  /** What was delivered since the last call, and what that led to. */
+  /** The messages that were delivered since the last call, and their consequences, as text. */
   transcript(): string {
     const text = this.#lines.join("\n");
     this.#lines = [];
@@ -524,8 +521,8 @@ export class Scenario {
   }
 
   /**
-   * Time passes, ms by ms: timers fire when they are due. Messages arrive at once, unless `bandwidth` or `latency` is
-   * set. Timers of paused nodes do not fire.
+   * Lets time pass, ms by ms, and fires the timers when they are due. Messages arrive at once, unless `bandwidth` or
+   * `latency` is set. Timers of paused nodes do not fire.
    */
   live(ms: number, ...paused: readonly number[]): void {
     expectWhole("ms", ms, 0, PlanLimit.NUMBER);
@@ -548,7 +545,7 @@ export class Scenario {
     }
   }
 
-  /** A ms passes on every link. Messages arrive in order, each with its last byte, and not before its time. */
+  /** Lets one ms pass on every link. Messages arrive in order, each with its last byte, and not before its time. */
   #transmit(): void {
     this.#lived++;
     // A new map forgets the messages that have arrived or were lost.
@@ -580,7 +577,7 @@ export class Scenario {
 
 /** The state of a read. */
 export interface Read {
-  /** Changes when a later step answers or refuses the read. */
+  /** The read's state, which changes when a later step answers or refuses it. */
   state: "waiting" | "answered" | "refused";
   /** The name of the status code that the core returned. */
   status: string;
