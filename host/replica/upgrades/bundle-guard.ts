@@ -137,8 +137,10 @@ export class BundleGuard {
   async #findProblem(): Promise<string | undefined> {
     const { interpreter, machine } = this.context;
     const { bundle, version } = interpreter.versions;
-    if (machine.version < version)
-      return `it has version ${machine.version}, and the state has version ${version}: deploy its code with version ${version} or higher`;
+    if (machine.version < version) {
+      const hint = machine.migrations ? `all ${version} migrations that have run` : `version ${version} or higher`;
+      return `it has version ${machine.version}, and the state has version ${version}: deploy its code with ${hint}`;
+    }
     const difference = await this.options.checkMigrations();
     if (difference !== undefined) return difference;
     // A rehearsal checks a higher version.
