@@ -154,6 +154,7 @@ class OpenReads {
 /** See `Machine.initialColumns`. */
 export async function initialColumnsOf<Store>(
   definition: Definition<Store>,
+  isStepwise: boolean | undefined,
   parent: StoreEnvironment["directory"] | undefined,
   onOpened?: () => void,
 ): Promise<Columns | undefined> {
@@ -164,10 +165,11 @@ export async function initialColumnsOf<Store>(
     const store = storeOf(definition, await definition.open(environment), environment);
     try {
       onOpened?.();
-      await store.rehearse?.(async (db) => {
-        await definition.initial?.(db as Store);
-        columns = columnsOf(db as SqliteDatabase);
-      });
+      const fill = async () => {
+        await definition.initial?.(store.state);
+        columns = columnsOf(store.state as SqliteDatabase);
+      };
+      await (isStepwise ? store.durability?.transaction(1, fill, "trial bootstrap") : store.rehearse?.(fill));
     } finally {
       await store.close?.();
     }

@@ -20,7 +20,7 @@ import {
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { digestTables } from "./sqlite/digest.js";
 import type { Executable, Queryable } from "./sqlite/driver.js";
-import { expectMigrations, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
+import { expectMigrations, needsSteps, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -84,7 +84,8 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     strict,
     digest,
     migrations,
-    initialColumns: (directory, onOpened) => initialColumnsOf(definition, directory, onOpened),
+    needsSteps: migrations && ((fromVersion) => needsSteps(migrations, fromVersion)),
+    initialColumns: (directory, onOpened) => initialColumnsOf(definition, machine.needsSteps?.(0), directory, onOpened),
     async openStore({ directory, hasLog, id, isTransient, notice }) {
       const environment = { id, directory: await directory(), hasLog, isTransient, notice };
       return storeOf(definition, await definition.open(environment), environment, newestDigestOf(machine));

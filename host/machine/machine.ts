@@ -133,6 +133,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly strict?: { readonly except: readonly string[] } | undefined;
   /** Set for a SQLite machine with the option `migrations`. */
   readonly migrations?: Migrations | undefined;
+  /** Set with `migrations`: whether the scripts after a version must run one by one. Version 0 is a new database. */
+  readonly needsSteps?: ((fromVersion: number) => boolean) | undefined;
   /** The digest of a durable store while this version is active. */
   readonly digest?: Digest | undefined;
   readonly version: number;
@@ -233,9 +235,17 @@ export interface Durability {
 
 /**
  * For a store with {@link CommandIsolation}. A rehearsal is a migration that is rolled back. "verbatim" is for an entry that members of 0.2.0
- * have applied too: its statements run as they did there.
+ * have applied too: its statements run as they did there. "stepwise" is a migration that runs the scripts of `migrations` one by one, as
+ * each rehearsal does. "bootstrap" does so in a new database, and "trial bootstrap" in one that only checks the list.
  */
-export type TransactionKind = "command" | "migration" | "rehearsal" | "verbatim";
+export type TransactionKind =
+  | "command"
+  | "migration"
+  | "rehearsal"
+  | "verbatim"
+  | "stepwise"
+  | "bootstrap"
+  | "trial bootstrap";
 
 export interface CommandIsolation {
   /** Lets the store commit the transactions of `apply` together. They are stored when this resolves. */

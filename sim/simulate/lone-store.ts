@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { TimeSlicer } from "../../host/base/time-slicer.js";
-import type { Machine, MaybePromise, StateStore } from "../../host/machine/machine.js";
+import type { Machine, MaybePromise, StateStore, TransactionKind } from "../../host/machine/machine.js";
 import { type SqliteDatabase, selectNumber } from "../../host/machine/sqlite/driver.js";
 import { FILE } from "../../host/machine/sqlite/store.js";
 import { isSqliteError } from "../../host/machine/store-errors.js";
@@ -89,8 +89,13 @@ export class LoneStore {
     return isolation === undefined ? query() : isolation.read(query);
   }
 
+  /** Runs a machine's `initial`, through `make`. */
+  fill(index: number, { needsSteps }: Machine, make: (state: unknown) => unknown): unknown {
+    return this.replace(index, make, needsSteps?.(0) ? "bootstrap" : "command");
+  }
+
   /** Runs `initial` or `migrate`, which may return another state. */
-  replace(index: number, make: (state: unknown) => unknown, kind?: "migration"): unknown {
+  replace(index: number, make: (state: unknown) => unknown, kind?: TransactionKind): unknown {
     const store = this.#store as StateStore;
     const keep = (state: unknown) => {
       store.state = state ?? store.state;

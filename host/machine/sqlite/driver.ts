@@ -2,6 +2,8 @@
 
 /** The table whose one row has the index of the last entry. */
 export const INDEX_TABLE = "metalraft_applied";
+/** The stored index between the transactions that fill a new database. Such a database is deleted when it is opened. */
+export const UNFINISHED = -1;
 
 /** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that is used. */
 export interface SqliteDatabase {

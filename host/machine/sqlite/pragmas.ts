@@ -31,13 +31,18 @@ export class SavedSettings {
       this.#lastAttached ??= selectValue(this.db, "SELECT max(1, max(seq)) FROM pragma_database_list");
   }
 
-  /** Call this outside of a transaction. */
-  restore(): void {
+  restorePragmas(): void {
     const { db } = this;
     for (const [name, read] of READS) {
       const value = this.#values.get(name);
       if (value !== undefined && selectValue(db, read) !== value) db.exec(`PRAGMA ${name} = ${value}`);
     }
+  }
+
+  /** Restores the pragmas, and detaches the new databases. Call this outside of a transaction. */
+  restore(): void {
+    const { db } = this;
+    this.restorePragmas();
     if (this.#lastAttached === undefined) return;
     const findAttached = () =>
       selectValue(db, `SELECT quote(name) FROM pragma_database_list WHERE seq > ${this.#lastAttached}`);

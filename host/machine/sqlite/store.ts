@@ -21,7 +21,7 @@ import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
-import { type SqliteDatabase, selectValue, storedIndexOf } from "./driver.js";
+import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
 import { isFatal } from "./failures.js";
 
 export type { SqliteDatabase };
@@ -57,11 +57,16 @@ export function sqliteStore<Database extends SqliteDatabase>(
   const keptAside = new WeakSet<Database>();
   let release = "";
   const fileOf = (db: Database) => (opened.get(db) as Opened).file;
-  const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean) => {
+  const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean): Promise<Database> => {
     const file =
       environment.isTransient === true
         ? DatabaseFile.inMemory(path, connect)
         : await DatabaseFile.open(path, connect, isChecked, environment.notice);
+    if (storedIndexOf(file.writer.raw) === UNFINISHED) {
+      await file.close();
+      await replacing(path, () => removeDatabase(path));
+      return openFile(path, environment, false);
+    }
     opened.set(file.writer.db, { file, environment });
     release = `SQLite ${selectValue(file.writer.raw, "SELECT sqlite_version()")}`;
     return file.writer.db;

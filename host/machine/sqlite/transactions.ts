@@ -11,8 +11,9 @@
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import type { Connection } from "./connection.js";
-import { type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
+import { type SqliteDatabase, selectNumber, storedIndexOf, UNFINISHED } from "./driver.js";
 import { migrate } from "./schema/migration.js";
+import { bootstrap, runningScripts, Scripts } from "./schema/scripts.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
 
 /** A ROLLBACK clause would be handled correctly too, at the price of running commands twice. */
@@ -68,9 +69,11 @@ export class Transactions {
   run(index: number, apply: () => MaybePromise<void>): Promise<void> {
     const { kind } = this;
     this.kind = "command";
-    return this.#isSharing && kind === "command"
-      ? this.#share({ index, apply })
-      : this.#runAlone({ index, apply }, kind);
+    const step = { index, apply };
+    if (kind === "command") return this.#isSharing ? this.#share(step) : this.#runAlone(step, kind);
+    if (kind === "bootstrap" || kind === "trial bootstrap") return this.#bootstrap(step, kind !== "bootstrap");
+    if (kind !== "stepwise" && kind !== "rehearsal") return this.#runAlone(step, kind);
+    return this.#runScripts(step, kind === "stepwise" ? "migration" : kind, new Scripts(this.connection.raw));
   }
 
   /** The running command will keep none of its changes. */
@@ -109,12 +112,24 @@ export class Transactions {
     await this.#runAlone(last, "command");
   }
 
-  async #runAlone(step: Step, kind: TransactionKind): Promise<void> {
+  async #bootstrap({ apply, index }: Step, isTrial: boolean): Promise<void> {
+    const step = { index: UNFINISHED, apply };
+    await bootstrap(this.connection.raw, (kind, scripts) => this.#runScripts(step, kind, scripts), isTrial);
+    await this.#runAlone({ index, apply: () => undefined }, "command");
+  }
+
+  #runScripts(step: Step, kind: TransactionKind, scripts: Scripts): Promise<void> {
+    const { db } = this.connection;
+    runningScripts.set(db, scripts);
+    return this.#runAlone(step, kind, scripts).finally(() => runningScripts.delete(db));
+  }
+
+  async #runAlone(step: Step, kind: TransactionKind, scripts?: Scripts): Promise<void> {
     const { connection } = this;
     this.#isSharing = false;
     this.#commit();
     this.#prepareWrite();
-    if (kind === "migration" || kind === "rehearsal") await migrate(connection, step.index, step.apply, kind);
+    if (kind === "migration" || kind === "rehearsal") await migrate(connection, step.index, step.apply, kind, scripts);
     else await this.#runAndCommit(step, kind);
     if (connection.hasSeenVacuum) this.vacuumIfDue();
   }

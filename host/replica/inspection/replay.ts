@@ -2,7 +2,6 @@
 
 import { TimeSlicer } from "../../base/time-slicer.js";
 import { ByteReader } from "../../machine/byte-stream.js";
-import { encodeData } from "../../machine/codec.js";
 import { callQuery, handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { expectMigrations, readMigrations } from "../../machine/sqlite/schema/migration-list.js";
@@ -12,7 +11,7 @@ import { backupOfState } from "../copying/state-backup.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
 import type { BundleCode } from "../state/bundles.js";
 import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
-import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
+import { type Entry, encodeActivation } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
 import { SkipRules } from "../state/skip-rules.js";
@@ -134,8 +133,8 @@ export class Replay {
     const { index, versions } = this.#interpreter;
     // A leader raises it first, and it decides how a store runs migrations.
     versions.clusterVersion = NEWEST_CLUSTER_VERSION;
-    const activation = versions.activationOf(versionOf(this.options.machine));
-    return this.#apply([{ index: index + 1, bytes: encodeEntry(EntryKind.ACTIVATE, encodeData(activation)) }]);
+    const activation = versions.activationOf(versionOf(this.options.machine), true);
+    return this.#apply([{ index: index + 1, bytes: encodeActivation(activation) }]);
   }
 
   async query(name: string, input: unknown): Promise<unknown> {

@@ -2,7 +2,7 @@
  * The log entries of a replica. Little-endian.
  *
  *   offset 0   u8   0xA7; an entry that begins otherwise is not the replica's, and is ignored
- *          1   u8   format: 1, or 2 for a command with a caller
+ *          1   u8   format: 1, or 2 for a command with a caller, or 3 for a stepwise activation
  *          2   u8   an EntryKind
  *          3   u8   length of the name
  *          4   u32  seed, low word   \
@@ -17,13 +17,15 @@
  */
 
 import { SlabAllocator } from "../../base/slab.js";
-import { decodeData } from "../../machine/codec.js";
+import { decodeData, encodeData } from "../../machine/codec.js";
 import type { CommandContext } from "../../machine/machine.js";
 
 const MARK = 0xa7;
 const FORMAT = 1;
 /** From cluster version 3 on. */
 const FORMAT_WITH_CALLER = 2;
+/** The layout is that of format 1. Release 1.0.0 would run the migrations differently, so it must stop at the entry. */
+const FORMAT_STEPWISE = 3;
 const CALLER_LENGTH_BYTES = 4;
 const KIND = 2;
 const NAME_LENGTH = 3;
@@ -110,6 +112,12 @@ export function encodeEntry(
   return entry;
 }
 
+export function encodeActivation(activation: { readonly isStepwise?: true }): Uint8Array {
+  const entry = encodeEntry(EntryKind.ACTIVATE, encodeData(activation));
+  if (activation.isStepwise) entry[1] = FORMAT_STEPWISE;
+  return entry;
+}
+
 export function setSession(entry: Uint8Array, session: number, sequence: number, lowest: number): void {
   view.setFloat64(SESSION, session, true);
   view.setFloat64(SEQUENCE, sequence, true);
@@ -135,7 +143,7 @@ export function isActivation(bytes: Uint8Array): boolean {
 
 /** @throws {Error} if the entry has a later format */
 export function decodeEntry(bytes: Uint8Array): Entry {
-  if (bytes[1] !== FORMAT && !hasCaller(bytes))
+  if (bytes[1] !== FORMAT && !hasCaller(bytes) && bytes[1] !== FORMAT_STEPWISE)
     throw new Error(`the log has an entry of format ${bytes[1]}: upgrade metalraft on this member`);
   copyFields(bytes, header, KIND, HEADER_BYTES);
   const nameEnd = HEADER_BYTES + view.getUint8(NAME_LENGTH);

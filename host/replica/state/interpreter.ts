@@ -490,9 +490,11 @@ export class Interpreter {
       revert();
       throw this.#activationError(activation, index, error);
     };
+    let kind: TransactionKind = migrates ? "migration" : "command";
+    if (activation.isStepwise && changesState) kind = before.version === 0 ? "bootstrap" : "stepwise";
     let activating: MaybePromise<void>;
     try {
-      activating = this.#inTransaction(index, activate, migrates ? "migration" : "command");
+      activating = this.#inTransaction(index, activate, kind);
     } catch (error) {
       return fail(error);
     }

@@ -28,6 +28,11 @@ export interface MachineVersion {
   readonly clusterVersion?: number;
   /** In a member's description: the digests of its migrations, unless a bundle pins them. */
   readonly migrations?: Migrations;
+  /**
+   * In an activation: its scripts of `migrations` run one by one. In a snapshot: the log has had such an activation. In a member's
+   * description: the member can apply one, which 1.0.0 cannot.
+   */
+  readonly isStepwise?: true;
 }
 
 export interface Activation extends MachineVersion {
@@ -67,6 +72,7 @@ export interface SavedVersions extends MachineVersion {
 
 const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
 const bundleField = (bundle: string | undefined) => (bundle === undefined ? {} : { bundle });
+const stepwiseField = (isStepwise: boolean | undefined) => (isStepwise ? { isStepwise } : {});
 
 export function versionOf({ bundle, codeDigest, commands, migrations, version }: Machine): MachineVersion {
   return {
@@ -75,6 +81,7 @@ export function versionOf({ bundle, codeDigest, commands, migrations, version }:
     clusterVersion: bundle === undefined ? ClusterVersion.V0_4 : ClusterVersion.BUNDLES,
     ...digestField(codeDigest),
     ...bundleField(bundle),
+    isStepwise: true,
     ...(migrations && bundle === undefined && { migrations: migrations.map(({ digest }) => ({ digest })) }),
   };
 }
@@ -144,6 +151,7 @@ export class Versions {
   /** The chain of the active bundle, or else of the program. It is empty if this member lacks that bundle. */
   #machines: readonly Machine[];
   #version = 0;
+  #hasRunStepwise = false;
   #commands = new Set<string>();
   #machine: Machine;
 
@@ -313,15 +321,21 @@ export class Versions {
     if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
     if ((release.clusterVersion ?? ClusterVersion.V0_2) < Math.min(this.clusterVersion, ClusterVersion.V0_4))
       return "all members run a later release of metalraft: upgrade it";
+    if (this.#hasRunStepwise && !release.isStepwise)
+      return "the cluster has run migrations that metalraft 1.0.0 cannot repeat: upgrade it";
     if (supports(release, active)) return checkMigrations(release.migrations, this.#machine.migrations);
     if (active.codeDigest !== undefined) return describeOtherCode(active);
     return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;
   }
 
-  /** The entry with which a leader activates its release. */
-  activationOf({ bundle, codeDigest, commands, version }: MachineVersion): Activation {
+  /**
+   * The entry with which a leader activates its release.
+   * @param mayStep whether the members can run the scripts of `migrations` one by one
+   */
+  activationOf({ bundle, codeDigest, commands, version }: MachineVersion, mayStep: boolean): Activation {
     const needsPrevious = this.#bundle === undefined && this.#machine.version === this.#version;
-    return { version, commands, needsPrevious, ...digestField(codeDigest), ...bundleField(bundle) };
+    const steps = stepwiseField(mayStep && version > this.#version && this.#own.needsSteps?.(this.#version));
+    return { version, commands, needsPrevious, ...digestField(codeDigest), ...bundleField(bundle), ...steps };
   }
 
   /**
@@ -333,6 +347,7 @@ export class Versions {
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
     this.#expectDigest(activation);
+    this.#hasRunStepwise ||= activation.isStepwise === true;
     const bundle = this.#bundleOf(activation);
     if (version > before && before > 0) {
       const isStoredAlone = !changesState && this.#options.mayLackCode?.() === true;
@@ -361,7 +376,8 @@ export class Versions {
   }
 
   save(): SavedVersions {
-    if (!this.isMigratedEarly) return { ...this.active, stateVersion: this.#version };
+    if (!this.isMigratedEarly)
+      return { ...this.active, ...stepwiseField(this.#hasRunStepwise), stateVersion: this.#version };
     throw new Error(
       `version ${this.#machine.version} is not active yet, and with a snapshot of its state this member could not go back: upgrade the ` +
         "other members, or give the machine previous",
@@ -388,6 +404,7 @@ export class Versions {
     }
     this.#use(version, commands, needed, bundle);
     this.hasPassedUnknownVersion ||= bundle !== saved.bundle;
+    this.#hasRunStepwise = saved.isStepwise === true;
     if (version > 0) await this.#migrate(stateVersion);
   }
 
@@ -425,7 +442,8 @@ export class Versions {
     const machine = chain.findLast((each) => each.version >= version);
     if (machine === undefined) {
       const [{ migrations, name, version: own }] = chain as [Machine];
-      const hint = this.#options.isDevelopment === true ? `go back to the newer code${DEVELOPMENT_HINT}` : "upgrade it";
+      const remedy = migrations === undefined ? "upgrade it" : "keep all migrations that have run in its list";
+      const hint = this.#options.isDevelopment === true ? `go back to the newer code${DEVELOPMENT_HINT}` : remedy;
       const lack = migrations === undefined ? "" : `, without migration ${own + 1}`;
       throw new Error(
         `the cluster runs version ${version} of machine "${name}", and this program has version ${own}${lack}: ${hint}`,

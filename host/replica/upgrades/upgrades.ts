@@ -22,7 +22,7 @@ import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
-import { EntryKind, encodeEntry } from "../state/entry.js";
+import { EntryKind, encodeActivation, encodeEntry } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
 import type { BundleGuard } from "./bundle-guard.js";
 import { FinalComparison } from "./final-comparison.js";
@@ -175,7 +175,7 @@ export class Upgrades implements LeaderDuties {
     const common = commonClusterVersion(known);
     if (2 * known.length <= statuses.length) throw new NotReadyError();
     const isVersioned = common >= ClusterVersion.V0_3;
-    if (isVersioned) await this.#propose(EntryKind.CLUSTER_VERSION, common, signal);
+    if (isVersioned) await this.#raise(common, signal);
     const firstState = isVersioned ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
     const { bundle: _, ...withoutBundle } = this.#release;
     const release = common >= ClusterVersion.BUNDLES ? this.#release : withoutBundle;
@@ -190,7 +190,7 @@ export class Upgrades implements LeaderDuties {
     // A member may have gone back since its last status.
     if (this.#canRaise() || this.#canActivate()) await monitor.round();
     if (this.#canRaise()) {
-      await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
+      await this.#raise(this.#commonClusterVersion(), signal);
       await this.#options.bundles?.check();
     }
     if (this.#canActivate() && !this.#comparison.isDue) await this.#upgrade(signal);
@@ -256,14 +256,20 @@ export class Upgrades implements LeaderDuties {
   }
 
   #activate(release: MachineVersion, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
-    const activation = this.#context.interpreter.versions.activationOf(release);
+    // Only a founding does not wait for all members. One of 1.0.0 that comes later stops at a stepwise activation.
+    const mayStep = more.firstState === undefined && this.#releases().every(({ isStepwise }) => isStepwise);
+    const activation = this.#context.interpreter.versions.activationOf(release, mayStep);
     const state = { name: "activating", isRehearsed: this.#state.name === "rehearsing" } as const;
-    return this.#within(state, signal, () => this.#propose(EntryKind.ACTIVATE, { ...activation, ...more }, signal));
+    return this.#within(state, signal, () => this.#propose(encodeActivation({ ...activation, ...more }), signal));
   }
 
-  async #propose(kind: number, body: unknown, signal: AbortSignal): Promise<void> {
+  #raise(clusterVersion: number, signal: AbortSignal): Promise<void> {
+    return this.#propose(encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(clusterVersion)), signal);
+  }
+
+  async #propose(entry: Uint8Array, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    await this.#options.propose(encodeEntry(kind, encodeData(body)));
+    await this.#options.propose(entry);
     await this.#context.queue.drained();
   }
 }

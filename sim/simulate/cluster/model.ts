@@ -89,9 +89,10 @@ class Model {
    * @returns the position at which it goes on
    */
   async #resume(store: StateStore): Promise<number> {
-    const { initial, version } = this.#observed.machine;
+    const { machine } = this.#observed;
+    const { initial, version } = machine;
     const index = (await store.durability?.appliedIndex()) ?? 0;
-    if (index === 0) await this.#store.replace(1, (state) => initial?.(state));
+    if (index === 0) await this.#store.fill(1, machine, (state) => initial?.(state));
     await this.#observed.replaced(index, version);
     return this.run.history.positionAt(index);
   }

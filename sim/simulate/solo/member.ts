@@ -94,7 +94,7 @@ export class SoloMember {
     const { code, store } = this;
     const environment = this.#environment("initial()", EPOCH, 0);
     await store.open(code);
-    await store.replace(SETUP_INDEX, (state) => invokeSetup(environment, state, () => code.initial?.(state)));
+    await store.fill(SETUP_INDEX, code, (state) => invokeSetup(environment, state, () => code.initial?.(state)));
     return effectIn(environment);
   }
 
@@ -108,7 +108,7 @@ export class SoloMember {
       await this.store.replace(
         index,
         (state) => invokeSetup(environment, state, () => next.migrate?.(state, from)),
-        "migration",
+        next.needsSteps?.(from) ? "stepwise" : "migration",
       );
       this.code = next;
     }

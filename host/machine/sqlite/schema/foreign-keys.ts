@@ -6,6 +6,8 @@ export const KEYS_OFF = /\bforeign_keys\s*[=(]\s*['"]?(OFF|FALSE|NO|0)\b/i;
 /** A comment after DROP may hide the word TABLE. */
 export const DROPS_TABLE = /\bDROP\s*(TABLE\b|--|\/\*)/i;
 const DROP_TABLE = /\bDROP\s+TABLE\s+(?:IF\s+EXISTS\s+)?["'`[]?(\w+)/gi;
+/** A command's error is part of its recorded outcome, so the message with this hint must never change. */
+export const REBUILD_HINT = "rebuild the table in migrate()";
 
 export function hasForeignKeys(db: Queryable): boolean {
   return selectNumber(db, "PRAGMA foreign_keys") === 1;
@@ -23,7 +25,7 @@ export function checkDrops(db: Queryable, sql: string): void {
     if (child === undefined || !hasForeignKeys(db) || selectValue(db, `SELECT 1 FROM "${table}"`) === undefined)
       continue;
     throw new Error(
-      `DROP TABLE ${table} would change the rows of ${child}, because only a migration can turn foreign keys off: rebuild the table in migrate()`,
+      `DROP TABLE ${table} would change the rows of ${child}, because only a migration can turn foreign keys off: ${REBUILD_HINT}`,
     );
   }
 }

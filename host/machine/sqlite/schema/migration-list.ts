@@ -8,11 +8,16 @@ import { hashOf } from "../../equality.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { type Executable, hasTable, type Queryable, selectRows } from "../driver.js";
 import { tokensOf } from "../sql-text.js";
+import { REBUILD_HINT } from "./foreign-keys.js";
+import { requiresKeysOff, runningScripts } from "./scripts.js";
 
 export const MIGRATIONS_TABLE = "metalraft_migrations";
 /** With rowids, an insertion would change the application's `last_insert_rowid()`. */
 const LAYOUT = "(version INTEGER PRIMARY KEY, digest TEXT NOT NULL) WITHOUT ROWID";
 const MAX_QUOTED_LENGTH = 60;
+const BOOTSTRAP_HINT = "metalraft 1.0.0 has begun this cluster, so upgrade all members, and empty their directories";
+/** An imported database may have foreign keys that no script creates. */
+const MAY_INTERACT = /\b(REFERENCES|PRAGMA|DELETE|UPDATE|REPLACE)\b/i;
 
 export interface Migration {
   /** Databases store it and members exchange it, so its computation is a format. */
@@ -39,16 +44,28 @@ export function parseMigrations(what: string, list: unknown): Required<Migration
 export function runMigrations(db: Executable, list: readonly Required<Migration>[], fromVersion: number): void {
   expectMigrations(list, readMigrations(db));
   db.exec(`CREATE TABLE IF NOT EXISTS ${MIGRATIONS_TABLE} ${LAYOUT}`);
+  const scripts = runningScripts.get(db);
+  const hint = fromVersion === 0 ? BOOTSTRAP_HINT : "deploy one migration in each release";
   for (const [at, { digest, sql }] of list.entries()) {
-    try {
-      if (at >= fromVersion) db.exec(sql);
-    } catch (error) {
-      // The store must still recognize the driver's error, so it is not wrapped.
-      if (error instanceof Error && !isStoreFailure(error)) error.message += ` (in migration ${at + 1})`;
-      throw error;
-    }
+    const exec = (part: string) => {
+      try {
+        db.exec(part);
+      } catch (error) {
+        // The store must still recognize the driver's error, so it is not wrapped.
+        if (error instanceof Error && !isStoreFailure(error))
+          error.message = `${error.message.replace(REBUILD_HINT, hint)} (in migration ${at + 1})`;
+        throw error;
+      }
+    };
+    if (at >= fromVersion) scripts ? scripts.run(at + 1, sql, exec) : exec(sql);
     db.exec(`REPLACE INTO ${MIGRATIONS_TABLE} VALUES (${at + 1}, '${digest}')`);
   }
+}
+
+/** Whether the migrations after a version may have another result if they run as one script, which in a new database has foreign keys on. */
+export function needsSteps(list: readonly Required<Migration>[], fromVersion: number): boolean {
+  if (!list.some(({ sql }) => MAY_INTERACT.test(sql))) return false;
+  return list.length - fromVersion > 1 || (fromVersion === 0 && list.some(({ sql }) => requiresKeysOff(sql)));
 }
 
 /** @returns the migrations that have run; undefined if the database has no record of them */

@@ -10,17 +10,16 @@ import type { SqliteDatabase } from "../driver.js";
 import { SavedSettings } from "../pragmas.js";
 import { TransactionScope } from "../transaction-scope.js";
 import { hasForeignKeys } from "./foreign-keys.js";
-import { OrphanCheck } from "./orphans.js";
+import { OrphanCheck, orphanError } from "./orphans.js";
+import { Scripts } from "./scripts.js";
 
-const HINT =
-  "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
-  "dependent rows yourself";
-
+/** @param scripts given if the scripts of `migrations` run stepwise. The rule above then holds for each of them */
 export async function migrate(
   connection: Connection<SqliteDatabase>,
   index: number,
   apply: () => MaybePromise<void>,
   kind: "migration" | "rehearsal",
+  scripts = new Scripts(connection.raw),
 ): Promise<void> {
   const { raw } = connection;
   const check = hasForeignKeys(raw) ? new OrphanCheck(raw) : undefined;
@@ -30,21 +29,23 @@ export async function migrate(
     connection.reset();
     settings.restore();
   };
+  const endsWithKeysOff = (scope: TransactionScope) =>
+    scripts.current > 0 ? scripts.needsKeysOff : needsKeysOff(scope);
   const attempt = async (scope: TransactionScope) => {
+    scripts.begin(check);
     // Foreign keys decide whether some statements compile.
     connection.suspendCache();
     connection.run("BEGIN IMMEDIATE");
     await scope.execute(apply);
-    const orphans = check?.findNew();
+    const orphans = scripts.check?.findNew();
     if (orphans === undefined) return;
-    const message = `FOREIGN KEY constraint failed: a row of ${orphans.table} refers to no row of ${orphans.parent}`;
-    throw new Error(orphans.hasAction && needsKeysOff(scope) ? `${message}. ${HINT}` : message);
+    throw orphanError(orphans, endsWithKeysOff(scope), scripts.current);
   };
   try {
     raw.exec("PRAGMA foreign_keys = OFF");
     const first = new TransactionScope(connection, index, kind);
     await attempt(first).catch(async (error: unknown) => {
-      if (needsKeysOff(first) || first.failure !== undefined || !check?.findNew()?.hasAction) throw error;
+      if (endsWithKeysOff(first) || first.failure !== undefined || !scripts.check?.findNew()?.hasAction) throw error;
       rollBack();
       const second = new TransactionScope(connection, index, kind);
       await attempt(second);

@@ -20,6 +20,18 @@ export interface Orphans {
 
 type KeyColumn = Record<"table" | "from" | "on_update" | "on_delete", string>;
 
+const HINT =
+  "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
+  "dependent rows yourself";
+
+/** @param script the number of the script in `migrations` that has left the orphans; 0 if that is unknown */
+export function orphanError({ hasAction, parent, table }: Orphans, needsKeysOff: boolean, script: number): Error {
+  const message = `FOREIGN KEY constraint failed: a row of ${table} refers to no row of ${parent}`;
+  return new Error(
+    `${message}${script ? ` (in migration ${script})` : ""}${hasAction && needsKeysOff ? `. ${HINT}` : ""}`,
+  );
+}
+
 /** Remembers the orphans that a database has at the time of its construction. */
 export class OrphanCheck {
   readonly #tables: readonly string[];
@@ -38,8 +50,15 @@ export class OrphanCheck {
     });
   }
 
-  /** The first orphans that the database did not have before. */
-  findNew(): Orphans | undefined {
+  hasTable(name: string): boolean {
+    return this.#tables.some((table) => table.toLowerCase() === name.toLowerCase());
+  }
+
+  /**
+   * The first orphans that the database did not have before.
+   * @param now a check that has just been constructed. It saves a search, and tolerates a "foreign key mismatch"
+   */
+  findNew(now?: OrphanCheck): Orphans | undefined {
     const tables = tablesOf(this.db);
     const kept = new Set(tables.filter((name) => this.#tables.includes(name)).map((name) => name.toLowerCase()));
     // A table that has gone may have been renamed to any new table.
@@ -52,8 +71,10 @@ export class OrphanCheck {
       return sum;
     };
     for (const orphans of this.#orphans) add(orphans, orphans.count);
-    for (const table of tables)
-      for (const orphans of orphansOf(this.db, table)) if (add(orphans, -orphans.count) < 0) return orphans;
+    for (const table of tables) {
+      const found = now ? now.#orphans.filter((each) => each.table === table) : orphansOf(this.db, table);
+      for (const orphans of found) if (add(orphans, -orphans.count) < 0) return orphans;
+    }
     return undefined;
   }
 }
