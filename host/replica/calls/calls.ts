@@ -82,6 +82,11 @@ export class Calls implements CallListeners {
     this.watch = byName(machine.queries, (name) => (input, settings) => this.watches.values(name, input, settings));
   }
 
+  registered(nonce: unknown, session: number): void {
+    this.submitter.registered(nonce, session);
+    this.#scheduler?.registered(nonce, session);
+  }
+
   changed(): void {
     this.#scheduler?.changed();
     this.#options.onChange();

@@ -71,6 +71,8 @@ export class Scheduler {
   readonly #options: SchedulerOptions;
   readonly #signal: AbortSignal;
   readonly #term: number;
+  /** Marks the entry that opens this scheduler's session. */
+  readonly #nonce: string;
   readonly #throttle: Throttle;
   /** By command. */
   readonly #times = new Map<string, number>();
@@ -88,6 +90,7 @@ export class Scheduler {
     this.#options = options;
     this.#signal = signal;
     this.#term = term;
+    this.#nonce = `due/${term}`;
     this.#throttle = new Throttle(options.runtime);
     signal.addEventListener("abort", () => this.#wake?.());
   }
@@ -96,6 +99,12 @@ export class Scheduler {
     if (this.#signal.aborted) return 0;
     const now = this.#now() ?? this.#options.runtime.timeOfDay();
     return [...this.#times.values()].filter((time) => time < now - OVERDUE_MS).length;
+  }
+
+  registered(nonce: unknown, session: number): void {
+    if (nonce !== this.#nonce) return;
+    this.#session = session;
+    this.#sequence = 0;
   }
 
   changed(): void {
@@ -202,11 +211,13 @@ export class Scheduler {
 
   /** @returns false if the leader cannot append at present */
   async #fire(name: string): Promise<boolean> {
-    const { forwarding, interpreter, node } = this.#options;
+    const { forwarding, node } = this.#options;
     if (!this.#leads()) return false;
     const release = forwarding.hold();
     try {
-      if (interpreter.responsesOf(this.#session) === undefined) await this.#register();
+      if (!this.#hasSession) await this.#register();
+      // A copied state may have covered the entry that opens the session.
+      if (!this.#hasSession) return false;
       const { lastIndex } = node.status;
       while (this.#leads() && node.status.applied < lastIndex) await this.#commitRound();
       return await this.#runIfDue(name, lastIndex, release);
@@ -264,12 +275,14 @@ export class Scheduler {
     if (node.status.applied < node.status.lastIndex) await sleep(runtime, 1, this.#signal);
   }
 
+  get #hasSession(): boolean {
+    return this.#options.interpreter.responsesOf(this.#session) !== undefined;
+  }
+
   async #register(): Promise<void> {
-    const { forwarding, interpreter, queue } = this.#options;
-    await forwarding.propose(encodeEntry(EntryKind.REGISTER, encodeData("due")));
+    const { forwarding, queue } = this.#options;
+    await forwarding.propose(encodeEntry(EntryKind.REGISTER, encodeData(this.#nonce)));
     await queue.drained();
-    this.#session = interpreter.lastSession;
-    this.#sequence = 0;
   }
 
   async #propose(name: string, now: number): Promise<Outcome | undefined> {

@@ -63,7 +63,6 @@ const LIMITS: SessionLimits = {
 export interface SessionClient {
   /** 0 while it has none. */
   readonly session: number;
-  registered(nonce: unknown, session: number): void;
   completed(sequence: number, outcome: Outcome): void;
   /** The session has made room for others. Its commands without an outcome will never be applied. */
   evicted(session: number): void;
@@ -93,6 +92,8 @@ export interface CallListeners {
   readonly submitter: SessionClient;
   readonly handlers: CommandMonitor;
   readonly watches: ChangeListener;
+  /** An entry has opened a session. Nobody hears of an entry that a loaded state covers. */
+  registered(nonce: unknown, session: number): void;
   /** The state may have changed. No caller has heard of it yet. */
   changed(): void;
 }
@@ -132,7 +133,7 @@ export interface InterpreterOptions extends VersionsOptions {
   readonly id?: number;
   /** The outcomes of earlier runs. */
   readonly journal?: OutcomeJournal | undefined;
-  /** Those of earlier runs. */
+  /** The present ones of the member's record. */
   readonly failedActivations?: Facts["failedActivations"];
   readonly skips?: Skips;
   readonly rules?: SkipRules;
@@ -207,8 +208,6 @@ export class Interpreter {
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
   deduplication = new Deduplication();
-  /** The session that was opened last. */
-  lastSession = 0;
   identity = NO_IDENTITY;
   /** The last entry that was applied. */
   index = 0;
@@ -310,8 +309,7 @@ export class Interpreter {
     if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, index);
     if (entry.kind === EntryKind.REGISTER) {
       this.#sessions.register(index, this.#time);
-      this.lastSession = index;
-      this.#notifications.push(() => this.#calls?.submitter.registered(body, index));
+      this.#notifications.push(() => this.#calls?.registered(body, index));
     } else if (entry.kind === EntryKind.IDENTIFY) {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
@@ -399,6 +397,15 @@ export class Interpreter {
     this.#adoptedIndex = this.index;
   }
 
+  /**
+   * The entries that a loaded state covers are never applied in this run. So this function replaces everything that follows from them:
+   *
+   *   the machine's state, the version, the bundle        `Versions.load`, and {@link #restoreStore} for the indexes of the store
+   *   the time, the identity, the sessions, the keys      the head, and the frames after it
+   *   the skipped commands and the rules                  the head. They also go into the record
+   *   the cancelled activations                           the source's status, before the store changes (copying/state-transfer.ts)
+   *   calls in flight, live queries, timers, outboxes     their owners are told
+   */
   async #load(head: SnapshotHead, rest: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
     const { format, skipRules = [] } = head;
     const clusterVersion = format === SNAPSHOT_WITH_RULES ? ClusterVersion.BUNDLES : checkClusterVersion(format);
@@ -546,6 +553,8 @@ export class Interpreter {
   #replaced(index: number): void {
     const { observer, onChange, store } = this.#options;
     this.changedAt = index;
+    // A resync may bring another state at the index of the last change.
+    this.#notifiedAt = 0;
     this.#calls?.watches.replaced();
     // Before the founding, the state is a placeholder.
     if (this.versions.version > 0) observer?.replaced?.(index, store.state, this.versions.machine.version);
