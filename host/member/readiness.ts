@@ -8,6 +8,7 @@ const MAX_READY_LAG = 1024;
 
 export const STATE_DIFFERS = "this node's state differs from that of the other members";
 export const CATCHING_UP = "this node is still catching up with the leader";
+export const NO_VOTER_YET = "this node is no voter yet";
 
 /**
  * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied
@@ -26,7 +27,7 @@ export function checkReadiness(
   if (node.health.isDamaged && !running) return "this node waits for the repair of its disk";
   if (leader === 0) return "no leader is known";
   if (!hasCaughtUp) return CATCHING_UP;
-  if ((node.roles() & MemberRole.PROMOTE) !== 0) return "this node is no voter yet";
+  if ((node.roles() & MemberRole.PROMOTE) !== 0) return NO_VOTER_YET;
   const lag = commit - applied;
   return lag > maxLag ? `${lag} committed entries are still to be applied` : undefined;
 }

@@ -67,6 +67,7 @@ export class ProgramGuards {
   readonly agreement: SkipAgreement;
   readonly rehearsals: Rehearsals;
   readonly #replacement: StateReplacement;
+  readonly #failedActivations: FailedActivations;
   readonly #options: GuardsOptions;
   readonly #lag: ApplyLag;
   readonly #handOver: HandOver;
@@ -79,7 +80,7 @@ export class ProgramGuards {
   constructor(context: ProgramContext, options: GuardsOptions) {
     const monitor = new PeerMonitor(context, { ownStatus: () => this.#status(), versionOf: options.versionOf });
     const platforms = new Platforms(context);
-    const replacement = new StateReplacement(context);
+    const replacement = new StateReplacement(context, monitor);
     this.#context = context;
     this.#release = versionOf(context.machine);
     this.#clock = new ClusterClock(context);
@@ -98,7 +99,9 @@ export class ProgramGuards {
     this.missingNames = new MissingNames(context);
     const agrees = () => monitor.compareAll().then(() => !this.seesDifference);
     const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
-    const failedActivations = new FailedActivations(context, monitor, rehearsals);
+    const isCopying = () => replacement.fault !== undefined;
+    const failedActivations = new FailedActivations(context, monitor, rehearsals, isCopying);
+    this.#failedActivations = failedActivations;
     this.rehearsals = rehearsals;
     this.bundles =
       options.kept &&
@@ -128,8 +131,8 @@ export class ProgramGuards {
   open(): void {
     for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
       part.open();
-    const { agreement, edits, monitor, resync } = this;
-    monitor.open([this.#clock, this.#platforms, this.#skips, agreement, resync, edits, this.#handOver]);
+    const subscribers = [this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits];
+    this.monitor.open([...subscribers, this.#handOver, this.#failedActivations]);
   }
 
   /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
@@ -144,7 +147,7 @@ export class ProgramGuards {
     const isOutlier = node.isCorrupt && resync.fault === undefined && !isResyncSource(this.#context);
     const reasons = {
       wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
-      copying: previous.fault ?? resync.fault ?? this.#replacement.fault,
+      copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.#replacement.fault,
       stalled: stuck.fault,
       starting: phases.hasReached("caught up") && interpreter.versions.version > 0 ? undefined : CATCHING_UP,
       misfit: bundles?.fault ?? previous.misfit ?? schema.fault ?? missingNames.fault,

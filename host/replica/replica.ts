@@ -166,7 +166,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const propose = (entry: Uint8Array) => forwarding.propose(entry);
     const guards = this.#createGuards(propose, snapshots, stalls);
     this.#guards = guards;
-    this.operations = new Operations(context, parts, guards, snapshots);
+    this.#membership = new MemberChanges(context, interpreter.versions, guards.earlierPrograms);
+    this.operations = new Operations(context, parts, guards, snapshots, this.#membership);
     this.outboxes = new Outboxes(context, {
       stalls,
       isDevelopment: parts.development === true,
@@ -202,7 +203,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onRemoved: () => this.#removed(),
       onFailure: fail,
     });
-    this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
     this.#leadership = new Leadership(context, guards.upgrades, {
       onStuck: (message) => this.#lone.upgradeFailed(message),
     });
@@ -351,7 +351,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       ...loaded,
       id: this.id,
       journal: parts.outcomes?.journal,
-      failedActivations: parts.record.facts.failedActivations,
+      get failedActivations() {
+        return parts.record.facts.failedActivations;
+      },
       skips: new Skips(parts.record),
       rules: new SkipRules(parts.record, parts.skipValues),
       stalls,
@@ -366,7 +368,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         expectOwnMigrations(machine, loaded.store, parts);
         this.#guards.stateChecks.loaded(stateVersion);
       },
-      beforeCopy: (index) => recordCopiedStore(parts.record, index),
+      beforeCopy: (index) => recordCopiedStore(this.#context, index),
       observer: parts.stateObserver,
       onChange,
     });

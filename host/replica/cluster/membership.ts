@@ -18,6 +18,7 @@ import {
 } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { EarlierPrograms } from "../copying/earlier-programs.js";
 import type { MachineVersion, Versions } from "../state/versions.js";
 
 /** A member of a cluster of replicas, and the address at which its peers reach it. */
@@ -57,14 +58,15 @@ export interface ChangeLimits {
 }
 
 export class MemberChanges {
+  /** Whether this successor has started as a voter, and does not know yet that it will stay one. */
+  isUnconfirmed = false;
   readonly #context: ClusterContext;
   readonly #versions: Versions;
 
-  /** @param isSnapshotReady whether a new member would get a recent snapshot */
   constructor(
     context: ClusterContext,
     versions: Versions,
-    private readonly isSnapshotReady: () => boolean,
+    private readonly states: Pick<EarlierPrograms, "hasOnlyState" | "prepareJoin">,
   ) {
     this.#context = context;
     this.#versions = versions;
@@ -110,6 +112,23 @@ export class MemberChanges {
     });
   }
 
+  /**
+   * For a successor that is a voter by its own log. That entry may be uncommitted, and the next leader may drop it. No leader promotes a
+   * successor by itself, so this one then asks again. The start does not wait for that, because it needs no leader.
+   */
+  async confirmPromotion(request: JoinRequest): Promise<void> {
+    const { heartbeat, node, runtime, signal } = this.#context;
+    this.isUnconfirmed = true;
+    for (let base: Guard["base"]; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
+      const { changePending, leader } = node.status;
+      if (changePending) continue;
+      if (node.roles() !== MemberRole.LEARNER) break;
+      if (leader === 0) continue;
+      base = (await ask<Response>(this.#context, leader, RequestKind.JOIN, { ...request, base }))?.base ?? base;
+    }
+    this.isUnconfirmed = false;
+  }
+
   /** A member that has joined knows only its contact's address. If all members have moved, that one leads to the others. */
   async findCluster(contact: (signal: AbortSignal) => Promise<Member>): Promise<void> {
     const { electionTimeout, id, node, runtime, signal, transport } = this.#context;
@@ -129,9 +148,14 @@ export class MemberChanges {
 
   /** Resolves when the removal of this replica is committed. */
   async leave(limits: ChangeLimits): Promise<void> {
-    const { id, node } = this.#context;
+    const { heartbeat, id, node, runtime, signal } = this.#context;
     const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
     if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
+    for (const end = runtime.now() + limits.timeout; await this.states.hasOnlyState(); ) {
+      await sleep(runtime, heartbeat, signal);
+      if (runtime.now() < end && !signal.aborted && limits.signal?.aborted !== true) continue;
+      throw new BadChangeError(`member ${id} cannot leave until another has copied its state: wait until one is ready`);
+    }
     await this.#pursue("leave", other, limits, async (peer, base) => {
       // A leader removes itself. Two that first handed over could pass the leadership back and forth for ever.
       const response = await (node.isLeader
@@ -220,7 +244,7 @@ export class MemberChanges {
         error: `member ${other.id} has the address ${address}: give another, or take its place with replaces: ${other.id}`,
       };
     }
-    if (!this.isSnapshotReady()) return { isDone: true };
+    if (!this.states.prepareJoin()) return { isDone: true };
     // The promotion may take as long as the snapshot does. Only a rejection comes at once.
     await Promise.race([node.addMember({ id, address }, { promote: !isReplacing }), node.read("index")]);
     return {};

@@ -4,9 +4,12 @@
  * leader sends other entries (node/monitors/history-monitor.ts).
  */
 
+import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { COPY_HINT } from "../../storage/wal/errors.js";
 import type { ProgramContext } from "../context.js";
+import { StateNeededError } from "../state/interpreter.js";
 
 /** The store of a durable machine holds commands that the cluster's log has lost for good. */
 export class StoreAheadError extends Error {
@@ -52,7 +55,21 @@ export function appliedFromLog(record: ReplicaRecord, storedIndex: number): numb
   return storedIndex > (record.facts.copiedIndex ?? 0) ? storedIndex : 0;
 }
 
-/** Call this before a copy replaces the store. A write that fails is made up for by the next one. */
-export async function recordCopiedStore(record: ReplicaRecord, index: number): Promise<void> {
-  if (index > (record.facts.copiedIndex ?? 0)) await record.update({ copiedIndex: index }).catch(() => undefined);
+/**
+ * Call this before a copy replaces the store. It waits until the whole record is durable, because the next start needs the record to
+ * pass over the entries that the copy covers.
+ * @throws {StateNeededError} if the replica stops first
+ */
+export async function recordCopiedStore(context: ProgramContext, index: number): Promise<void> {
+  const { heartbeat, id, notices, record, runtime, signal } = context;
+  const report = (error: unknown) => {
+    const message = `member ${id} cannot write ${record.name} before it replaces its state, and tries again: ${reasonOf(error)}`;
+    notices.throttled("copied store", runtime.now(), () => ({ kind: "state-needed", message }));
+    return false;
+  };
+  const copiedIndex = Math.max(index, record.facts.copiedIndex ?? 0);
+  while (!(await record.update({ copiedIndex }).then(() => true, report))) {
+    await sleep(runtime, heartbeat, signal);
+    if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
+  }
 }

@@ -2,12 +2,20 @@
 
 import { sleep } from "../../base/runtime.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
+import { appliedFromLog } from "../cluster/store-position.js";
 import type { ProgramContext } from "../context.js";
+import { StateNeededError } from "../state/interpreter.js";
 import type { StateReplacement } from "./state-replacement.js";
 
 export class EarlierPrograms {
+  /** Why this member applies nothing; undefined unless it has found no peer that sends it a state. */
+  fault: string | undefined;
+  /** This member has joined, and has run nothing itself. So it has no outcomes that would check a replay, and copies even as the leader. */
+  readonly #isNew: boolean;
   readonly #lacksState: boolean;
-  #joinSnapshot: "none" | "begun" | "ended" = "none";
+  /** The snapshot for new members, with the time at which it was requested. */
+  #joinSnapshot: "none" | { readonly since: number } | "ended" = "none";
 
   /** @param joins whether this member is added to a running cluster */
   constructor(
@@ -17,44 +25,73 @@ export class EarlierPrograms {
     joins: boolean,
   ) {
     const { interpreter, record, store } = context;
-    const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
-    this.#lacksState = record.facts.hasLog ? isStoreEmpty : joins;
+    const { hasLog } = record.facts;
+    const { journal, storedIndex } = interpreter;
+    const isDurable = store.durability !== undefined;
+    // The last run may have ended after the leader's snapshot, and before the copy.
+    const lastApplied = isDurable ? appliedFromLog(record, storedIndex) : journal.last;
+    this.#isNew = joins && (!hasLog || lastApplied === 0);
+    this.#lacksState = this.#isNew || (hasLog && isDurable && storedIndex === 0);
   }
 
   /** Runs in the machine's queue, before the first entry. */
   prepareReplay(): Promise<void> {
-    return this.#lacksState ? this.#takeLeaderState() : this.#borrowOutcomes();
+    return this.#lacksState ? this.#takeState() : this.#borrowOutcomes();
   }
 
   /**
    * Before the leader adds a member: takes a snapshot if the newest is from before this run. The member would otherwise receive both
    * that snapshot and the state.
-   * @returns whether that is done
+   * @returns whether that is done, or cannot be done now
    */
   prepareJoin(): boolean {
-    const { interpreter, node } = this.context;
+    const { electionTimeout, interpreter, node, queue, runtime } = this.context;
     const { snapshotIndex } = node.status;
     if (this.#joinSnapshot === "none" && snapshotIndex > 0 && snapshotIndex < interpreter.resumedAt) {
-      this.#joinSnapshot = "begun";
+      this.#joinSnapshot = { since: runtime.now() };
       void this.replacement.snapshotSoon().then(() => {
         this.#joinSnapshot = "ended";
       });
     }
-    return this.#joinSnapshot !== "begun";
+    if (typeof this.#joinSnapshot === "string") return true;
+    // The machine's queue may be waiting for the very member that the new one replaces.
+    return queue.isStreaming && !queue.isReading && runtime.now() - this.#joinSnapshot.since > electionTimeout;
   }
 
-  /** A member without a state takes the leader's, in place of the log before the leader's last restart. */
-  async #takeLeaderState(): Promise<void> {
-    const { heartbeat, interpreter, node, peers, runtime, signal } = this.context;
-    while (!signal.aborted && !node.isLeader) {
-      const peer = node.status.leader || peers()[0];
-      if (peer === undefined) return;
-      const status = await this.monitor.poll(peer);
-      const resumedAt = status?.resumedAt ?? 0;
-      if (resumedAt > interpreter.index) await this.replacement.replace(resumedAt);
-      if (status !== undefined) return;
-      await sleep(runtime, heartbeat, signal);
+  /** Whether all peers lack a state, and the log may not reproduce this member's. A member becomes a voter before it has its copy. */
+  async hasOnlyState(): Promise<boolean> {
+    const { interpreter, peers, standing } = this.context;
+    if (interpreter.resumedAt === 0 || standing().sendsState === "never") return false;
+    if (peers().some((peer) => hasState(this.monitor.statusOf(peer)))) return false;
+    const statuses = await Promise.all(peers().map((peer) => this.monitor.poll(peer)));
+    return !statuses.some(hasState) && statuses.some((status) => status !== undefined);
+  }
+
+  /** A member without a state takes a peer's, in place of the log before that peer's last restart. It never gives up while a peer has one. */
+  async #takeState(): Promise<void> {
+    const { heartbeat, id, interpreter, node, notices, runtime, signal } = this.context;
+    for (; this.#isNew || !node.isLeader; await sleep(runtime, heartbeat, signal)) {
+      if (signal.aborted) throw new StateNeededError("this member has no state yet", "start it again");
+      const statuses = await this.#pollSources();
+      const index = Math.max(0, ...statuses.map(replayStartOf));
+      const isSettled = statuses.some(hasState) || !statuses.includes(undefined);
+      const mustCopy = index > Math.max(interpreter.index, interpreter.storedIndex);
+      if (mustCopy ? await this.replacement.replace(index) : isSettled) break;
+      this.fault = `member ${id} waits for a member that can send its state`;
+      const hint = "start the others. If an activation waits for this member, remove it, and join again afterwards";
+      if (!signal.aborted) notices.once({ kind: "state-needed", message: `${this.fault}: ${hint}` });
     }
+    this.fault = undefined;
+  }
+
+  /** The leader's status or, if the leader has no state either, those of all peers. */
+  async #pollSources(): Promise<(ProgramStatus | undefined)[]> {
+    const { id, node, peers } = this.context;
+    const { leader } = node.status;
+    const statuses = leader === 0 || leader === id ? [] : [await this.monitor.poll(leader)];
+    if (statuses.some(hasState)) return statuses;
+    const others = peers().filter((peer) => peer !== leader);
+    return [...statuses, ...(await Promise.all(others.map((peer) => this.monitor.poll(peer))))];
   }
 
   /** Waits for the leader's status, which brings the outcomes that this member has missed, and the commands that are skipped. */
@@ -65,4 +102,14 @@ export class EarlierPrograms {
       await sleep(runtime, heartbeat, signal);
     }
   }
+}
+
+/** Release 0.2.0 does not tell. */
+function hasState(status: ProgramStatus | undefined): boolean {
+  return status !== undefined && status.stateIndex !== 0 && status.standing !== "copying";
+}
+
+/** The index up to which a new member must not run the log itself, as far as one peer knows. */
+function replayStartOf(status: ProgramStatus | undefined): number {
+  return Math.max(status?.resumedAt ?? 0, ...Object.keys(status?.failedActivations ?? {}).map(Number));
 }

@@ -17,6 +17,7 @@
 import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import { StateTransfer } from "./state-transfer.js";
@@ -54,8 +55,11 @@ export class StateReplacement {
   #saves = 0;
   #backoff = 1;
 
-  constructor(private readonly context: ProgramContext) {
-    this.#transfer = new StateTransfer(context);
+  constructor(
+    private readonly context: ProgramContext,
+    monitor: PeerMonitor,
+  ) {
+    this.#transfer = new StateTransfer(context, monitor);
   }
 
   /** Why this member applies nothing; undefined unless it is copying. */

@@ -5,18 +5,22 @@
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
  */
 
-import { sleep } from "../../base/runtime.js";
+import { describeError } from "../../base/fs-errors.js";
+import { repeat, sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
-import { serve } from "../../member/context.js";
+import { ask, serve } from "../../member/context.js";
 import { describeReceived, SnapshotProgress } from "../../node/snapshot/progress.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import { isResyncSource, type ProgramContext } from "../context.js";
 
 const PIECE_BYTES = 256 << 10;
 /** Election timeouts without a message after which either side gives a transfer up. */
 const MAX_SILENCE = 4;
+/** Election timeouts for which the receiver at first keeps a transfer alive while its store reads nothing. The sender's commands may be waiting. */
+const FIRST_PATIENCE = 30;
 
 interface Request {
   readonly transfer: number;
@@ -39,9 +43,17 @@ interface Outgoing {
 export class StateTransfer {
   readonly #context: ProgramContext;
   readonly #outgoing = new Map<NodeId, Outgoing>();
+  readonly #monitor: PeerMonitor;
+  /** By peer, the transfer that was dropped last. A late request must not begin it again, with the pieces of another state. */
+  readonly #dropped = new Map<NodeId, number>();
+  /** After a failed snapshot, no transfer begins until this time. */
+  #pausedUntil = Number.NEGATIVE_INFINITY;
+  /** Doubles each time that it runs out, so a slow store gets its copy in the end, and one that hangs releases the sender. */
+  #patience = FIRST_PATIENCE;
 
-  constructor(context: ProgramContext) {
+  constructor(context: ProgramContext, monitor: PeerMonitor) {
     this.#context = context;
+    this.#monitor = monitor;
   }
 
   /** From now on, this member responds to the requests of its peers. */
@@ -59,6 +71,7 @@ export class StateTransfer {
    */
   async receive(index: number): Promise<boolean> {
     const { heartbeat, node, peers, runtime, signal } = this.#context;
+    const progress = this.#progress();
     for (let isPossible = true; isPossible && !signal.aborted; await sleep(runtime, heartbeat, signal)) {
       const { leader } = node.status;
       isPossible = false;
@@ -68,6 +81,7 @@ export class StateTransfer {
         if (ending === "end") return true;
         isPossible ||= ending !== "never";
       }
+      progress.report("waiting for a member that can send its state: start the others, and read their notices");
     }
     return false;
   }
@@ -77,42 +91,65 @@ export class StateTransfer {
     return (await this.#receiveFrom(peer, index)) === "end";
   }
 
-  async #receiveFrom(peer: NodeId, index: number): Promise<Response> {
+  #progress(): SnapshotProgress {
     const { id, notice, runtime } = this.#context;
+    return new SnapshotProgress({ id, notice, now: () => runtime.now() });
+  }
+
+  async #receiveFrom(peer: NodeId, index: number): Promise<Response> {
+    const { electionTimeout, interpreter, runtime, signal } = this.#context;
     const transfer = runtime.random();
-    const progress = new SnapshotProgress({ id, notice, now: () => runtime.now() });
+    const progress = this.#progress();
+    const patience = this.#patience;
+    let piece = 0;
     let bytes = 0;
-    const onResponse = (response: Response) => {
-      if (typeof response !== "string") bytes += response.length;
-      progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}`);
-    };
-    const fetch = (piece: number) => this.#fetch(peer, { transfer, piece, index }, onResponse);
+    /** The election timeouts since the store got its last piece; undefined unless the transfer waits for the store. */
+    let idle: number | undefined;
+    const report = (more = "") =>
+      progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}${more}`);
+    const fetch = () => this.#fetch(peer, { transfer, piece, index }, report);
     let failure: Response | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
-      for (let piece = 0; failure === undefined; piece++) {
-        const response = await fetch(piece);
-        if (response === "end") return;
-        if (typeof response === "string") failure = response;
-        else yield response;
+      for (let response = await fetch(); response !== "end"; response = await fetch()) {
+        if (typeof response === "string") {
+          failure = response;
+          throw new Error(`member ${peer} has not sent its whole state`);
+        }
+        piece++;
+        bytes += response.length;
+        idle = 0;
+        yield response;
+        idle = undefined;
       }
-      throw new Error(`member ${peer} has not sent its whole state`);
     }
+    // The sender keeps the next piece until it is fetched.
+    const endKeepAlive = repeat(runtime, electionTimeout, () => {
+      if (idle === undefined || signal.aborted) return;
+      report(", and it waits for restore() of its machine");
+      if (++idle <= patience) void ask(this.#context, peer, RequestKind.STATE, { transfer, piece, index });
+      else this.#patience = 2 * patience;
+    });
     try {
       const reader = new ByteReader(pieces());
-      await this.#context.interpreter.adopt(await reader.value(), reader.rest());
+      const head = await reader.value();
+      // The status brings the cancelled activations that this state has passed over (upgrades/failed-activations.ts).
+      if ((await this.#monitor.poll(peer)) === undefined) return "later";
+      await interpreter.adopt(head, reader.rest());
     } catch (error) {
       if (failure === undefined) throw error;
+    } finally {
+      endKeepAlive();
     }
     return failure ?? "end";
   }
 
-  async #fetch(peer: NodeId, request: Request, onResponse: (response: Response) => void): Promise<Response> {
+  async #fetch(peer: NodeId, request: Request, onResponse: () => void): Promise<Response> {
     const { electionTimeout: timeout, node, signal } = this.#context;
     for (let silence = 0; silence < MAX_SILENCE && !signal.aborted; ) {
       try {
         const bytes = await node.requests.request(peer, RequestKind.STATE, encodeData(request), { timeout });
         const response = decodeData(bytes) as Response;
-        onResponse(response);
+        onResponse();
         if (response !== "pending") return response;
         silence = 0;
       } catch (error) {
@@ -132,14 +169,15 @@ export class StateTransfer {
     if (signal.aborted || node.roles(from) === 0 || interpreter.index < index || interpreter.isAhead) return "later";
     if (piece === 0 && this.#outgoing.get(from)?.transfer !== transfer) {
       // A store gives one snapshot at a time.
-      if (queue.isStreaming) return "later";
+      if (queue.isStreaming || runtime.now() < this.#pausedUntil) return "later";
+      if (this.#dropped.get(from) === transfer) return "later";
       this.#drop(from);
       const pieces = cut(queue.snapshotStream());
-      this.#outgoing.set(from, { transfer, pieces, piece, response: nextOf(pieces), cancelExpiry: () => undefined });
+      this.#outgoing.set(from, { transfer, pieces, piece, response: this.#nextOf(pieces), cancelExpiry() {} });
     }
     const outgoing = this.#outgoing.get(from);
     if (outgoing?.transfer !== transfer || piece < outgoing.piece) return "later";
-    if (piece > outgoing.piece) [outgoing.piece, outgoing.response] = [piece, nextOf(outgoing.pieces)];
+    if (piece > outgoing.piece) [outgoing.piece, outgoing.response] = [piece, this.#nextOf(outgoing.pieces)];
     outgoing.cancelExpiry();
     outgoing.cancelExpiry = runtime.after(MAX_SILENCE * electionTimeout, () => this.#drop(from));
     return new Promise((resolve) => {
@@ -150,17 +188,25 @@ export class StateTransfer {
 
   #drop(peer: NodeId): void {
     const outgoing = this.#outgoing.get(peer);
+    if (outgoing === undefined) return;
     this.#outgoing.delete(peer);
-    outgoing?.cancelExpiry();
-    outgoing?.pieces.return(undefined).catch(() => undefined);
+    this.#dropped.set(peer, outgoing.transfer);
+    outgoing.cancelExpiry();
+    outgoing.pieces.return(undefined).catch(() => undefined);
   }
-}
 
-function nextOf(pieces: AsyncGenerator<Uint8Array>): Promise<Response> {
-  return pieces.next().then(
-    (next) => (next.done === true ? "end" : next.value),
-    () => "never",
-  );
+  async #nextOf(pieces: AsyncGenerator<Uint8Array>): Promise<Response> {
+    const { electionTimeout, id, notices, runtime, signal } = this.#context;
+    try {
+      const next = await pieces.next();
+      return next.done === true ? "end" : next.value;
+    } catch (error) {
+      this.#pausedUntil = runtime.now() + MAX_SILENCE * electionTimeout;
+      const message = `member ${id} could not send its state to a peer, which will ask again: ${describeError(error)}`;
+      if (!signal.aborted) notices.throttled("transfer", runtime.now(), () => ({ kind: "snapshot-failed", message }));
+      return "later";
+    }
+  }
 }
 
 async function* cut(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

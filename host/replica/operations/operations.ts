@@ -5,13 +5,14 @@ import { sleep, succeeds } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
-import { checkReadiness, STATE_DIFFERS } from "../../member/readiness.js";
+import { checkReadiness, NO_VOTER_YET, STATE_DIFFERS } from "../../member/readiness.js";
 import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { PREPARING } from "../../node/snapshot/progress.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
+import type { MemberChanges } from "../cluster/membership.js";
 import { platformOf } from "../cluster/platforms.js";
 import type { ProgramContext } from "../context.js";
 import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
@@ -39,6 +40,7 @@ export class Operations {
     readonly parts: ReplicaParts,
     private readonly guards: ProgramGuards,
     private readonly snapshots: PinnedSnapshots,
+    private readonly membership: Pick<MemberChanges, "isUnconfirmed" | "isVoter">,
   ) {
     this.machine = context.machine;
     this.calls = new CallMonitor(context.runtime);
@@ -96,6 +98,7 @@ export class Operations {
   checkReadiness(): string | undefined {
     const { isReady, name, reason } = this.standing;
     if (this.hasStopped) return "the replica has stopped";
+    if (isReady && this.membership.isUnconfirmed && !this.membership.isVoter) return NO_VOTER_YET;
     // During a start, the node's reason is more exact. Its limit on the lag is turned off, because that would make all members of an
     // overloaded cluster unready.
     if (isReady || name === "starting") return checkReadiness(this.context.node, isReady, Number.POSITIVE_INFINITY);

@@ -94,9 +94,13 @@ export class StartSteps implements StartHooks {
 
   async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
     const { lifecycle, membership, parts } = this.options;
-    if (membership.isVoter) return void membership.findCluster((signal) => join.contact(signal));
     const { replaces, signal, timeout = DEFAULT_TIMEOUT } = parts;
     const request = { address: join.address, replaces, release: versionOf(this.context.machine) };
+    if (membership.isVoter) {
+      void membership.findCluster((signal) => join.contact(signal));
+      if (replaces !== undefined) void membership.confirmPromotion(request);
+      return;
+    }
     await membership.join(await join.contact(), request, { timeout, signal }, async (peer) => {
       await lifecycle.roster.round([peer]);
       return this.context.transport.isOpen;

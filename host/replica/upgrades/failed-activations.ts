@@ -12,18 +12,38 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import type { ActivationFailure } from "../../member/directory/replica-record.js";
-import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 import type { ActivationError } from "../state/versions.js";
 import type { Rehearsals } from "./rehearsals.js";
 
-export class FailedActivations {
+export class FailedActivations implements PeerSubscriber {
+  /** @param isCopying whether the machine's queue waits for the state of a peer */
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
     private readonly rehearsals: Rehearsals,
+    private readonly isCopying = () => false,
   ) {}
+
+  /**
+   * Takes over a peer's results for activations that this member's state has not reached. It must pass over a cancelled one, also
+   * after a restart. While it is copying, it gives up a failed one too: its sources send nothing until they have its result.
+   */
+  learn(_: NodeId, { failedActivations = {} }: ProgramStatus): void {
+    const { interpreter, record } = this.context;
+    for (const [key, theirs] of Object.entries(failedActivations)) {
+      const index = Number(key);
+      const own = record.facts.failedActivations?.[index];
+      if (own === theirs || index <= Math.max(interpreter.changedAt, interpreter.resumedAt)) continue;
+      // An earlier run with later outcomes may have passed it.
+      const givesUp = own === undefined && this.isCopying() && index > interpreter.journal.last;
+      const isCancelled = theirs === "cancelled" && (own === undefined || this.isCopying());
+      if (givesUp || isCancelled) this.#keep(index, theirs).catch(() => undefined);
+    }
+  }
 
   /**
    * Call this from the machine's queue.

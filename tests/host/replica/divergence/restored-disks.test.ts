@@ -5,7 +5,6 @@ import { Header, MessageKind } from "../../../../host/core/abi.js";
 import type { Capacity } from "../../../../host/core/plan.js";
 import { type Machine, MemorySnapshotStore, MemoryStorage, type Replica } from "../../../../host/index.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
-import { recordCopiedStore } from "../../../../host/replica/cluster/store-position.js";
 import { encodeAppend } from "../../../../sim/base/messages.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 import { VirtualCluster } from "../virtual-cluster.js";
@@ -176,7 +175,7 @@ describe("the member that is ahead", () => {
     await restoration.restore();
     const disk = cluster.disks.get(3) as { record: string | undefined };
     const file = { read: () => disk.record, write: async (record: string) => void Object.assign(disk, { record }) };
-    await recordCopiedStore(new ReplicaRecord(file, "journal", 3), files(1).index);
+    await new ReplicaRecord(file, "journal", 3).update({ copiedIndex: files(1).index });
     Object.assign(files(3), structuredClone(files(1)));
     await restoration.start(3);
     await restoration.add(1, "later");

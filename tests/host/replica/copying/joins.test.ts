@@ -1,0 +1,139 @@
+/** Members that join while something else goes wrong. */
+
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { MemberRole } from "../../../../host/core/abi.js";
+import { type Machine, MemorySnapshotStore, type Replica } from "../../../../host/index.js";
+import { StateTransfer } from "../../../../host/replica/copying/state-transfer.js";
+import { Copies, type Store } from "./copies.js";
+
+/** Version 2, whose migration passes each member's rehearsal and fails at the activation. */
+function failingUpgrade(cluster: Copies, onFailure = (_id: number): unknown => undefined): Machine {
+  const rehearsed = new Set<number>();
+  const migrate = async ({ id }: Store) => {
+    if (!rehearsed.has(id)) return void rehearsed.add(id);
+    await onFailure(id);
+    throw new Error("a service is unavailable");
+  };
+  return cluster.shop({ version: 2, previous: cluster.shop(), migrate });
+}
+
+describe("a new member with edited code does not replay the log", () => {
+  /** Its command has the same outcome, and another effect. */
+  const edited = (cluster: Copies) =>
+    cluster.shop({ commands: { add: ({ added }: Store, line: string) => added.push("edited") && line } });
+
+  /** Member 2 joins while the founder, which has been restarted, takes no snapshots. */
+  async function joinInVain(hasOldSnapshot: boolean) {
+    const cluster = new Copies(1);
+    const source = { isBusy: false };
+    const snapshot = ({ file }: Store) => {
+      if (source.isBusy) throw new Error("the database is busy");
+      return [Buffer.from(JSON.stringify(file))];
+    };
+    const [founder] = await cluster.startAll(cluster.shop());
+    if (hasOldSnapshot) await cluster.settle(founder.node.snapshot());
+    await cluster.command(1, "add", "first");
+    await cluster.stop(1);
+    await cluster.startAll(cluster.shop({ snapshot }));
+    source.isBusy = true;
+    const joiner = await cluster.start(edited(cluster), 2, { contact: 1 });
+    await cluster.sleep(500);
+    return { cluster, joiner, source };
+  }
+
+  it("if its copy is refused", async () => {
+    const cluster = new Copies(1);
+    await cluster.found(cluster.shop());
+    const receive = vi.spyOn(StateTransfer.prototype, "receive").mockResolvedValueOnce(false);
+    onTestFinished(() => receive.mockRestore());
+    await cluster.start(edited(cluster), 2, { contact: 1 });
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+    expect(cluster.told).toContain("member 2 waits for a member that can send its state");
+  });
+
+  it("after a crash between the leader's snapshot and its copy", async () => {
+    const { cluster, source } = await joinInVain(true);
+    await cluster.crash(2);
+    source.isBusy = false;
+    await cluster.start(edited(cluster), 2, { contact: 1 });
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+  });
+
+  it("if it is elected before its copy", async () => {
+    const { cluster, joiner, source } = await joinInVain(false);
+    // Only member 2 has the first entry of its term, so only it can be elected again.
+    cluster.drops = (from) => from === 2 && joiner.isLeader;
+    cluster
+      .member(1)
+      .node.transfer(2)
+      .catch(() => undefined);
+    await cluster.until(() => joiner.isLeader);
+    await cluster.sleep(20);
+    await cluster.crash(2);
+    [cluster.drops, source.isBusy] = [() => false, false];
+    await cluster.start(edited(cluster), 2, { contact: 1 });
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+  });
+
+  it("because the only member with a state leaves", async () => {
+    const { cluster, source } = await joinInVain(false);
+    await expect(cluster.settle(cluster.member(1).leave({ timeout: 1000 }))).rejects.toThrow("has copied its state");
+    source.isBusy = false;
+    await cluster.settle(cluster.member(1).leave());
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+  });
+});
+
+it("a new member passes over a cancelled activation after a crash before its first snapshot", async () => {
+  const cluster = new Copies(3);
+  const upgrade = failingUpgrade(cluster);
+  await cluster.found(cluster.shop(), upgrade, () => ({ capacity: { keepEntries: 1000 } }));
+  await cluster.until(() => cluster.told.match(/It had passed its rehearsal/g)?.length === 3);
+  const snapshots = new MemorySnapshotStore();
+  vi.spyOn(snapshots, "begin").mockImplementation(() => expect.unreachable("the disk is full"));
+  await cluster.start(upgrade, 4, { contact: 1, snapshots });
+  await cluster.linesOf(4);
+  await cluster.crash(4);
+  await cluster.start(upgrade, 4, { contact: 1 });
+  expect([await cluster.linesOf(4), cluster.versions]).toEqual([["first"], [1, 1, 1, 1]]);
+});
+
+it.each(["no", "an old"])("a successor ends the wait for a lost member's migration, with %s snapshot", async (kind) => {
+  const cluster = new Copies(3);
+  const upgrade = failingUpgrade(cluster, (id) => id === 3 && cluster.wait(20).then(() => cluster.isolated.add(3)));
+  const replicas = await cluster.startAll(cluster.shop());
+  if (kind !== "no") await cluster.settle(Promise.all(replicas.map(({ node }) => node.snapshot())));
+  await cluster.command(1, "add", "first");
+  await cluster.stop(1, 2, 3);
+  await cluster.startAll(upgrade);
+  await cluster.until(() => cluster.told.includes("Commands wait for its result on member 3"));
+  await cluster.start(upgrade, 4, { contact: 1, replaces: 3 });
+  expect([await cluster.linesOf(4), cluster.member(4).version]).toEqual([["first"], 1]);
+  expect(await cluster.command(1, "add", "later")).toBe("later");
+});
+
+it("a successor whose promotion is dropped after its restart is not ready until it is promoted again", async () => {
+  const cluster = new Copies(5);
+  const isVoterOn = (replica: Replica | undefined) => ((replica?.node.roles(6) ?? 0) & MemberRole.VOTER) !== 0;
+  await cluster.startAll(cluster.shop());
+  await cluster.stop(5);
+  const first = await cluster.leader();
+  const others = [1, 2, 3, 4].filter((id) => id !== first.id);
+  const options = { contact: others[0] as number, replaces: 5 };
+  let successor: Replica | undefined;
+  cluster.onCreated = (replica) => (successor = replica);
+  cluster.drops = (from, to) => from === first.id && to !== 6 && isVoterOn(first);
+  cluster.open(cluster.shop(), 6, options).catch(() => undefined);
+  await cluster.until(() => isVoterOn(successor));
+  await cluster.sleep(20);
+  await cluster.settle(Promise.all([successor?.node.stop(), first.node.stop()]));
+  await cluster.settle(Promise.resolve(successor?.stop()));
+  await cluster.stop(first.id);
+  cluster.drops = () => false;
+  const leader = await cluster.leader();
+  await cluster.start(cluster.shop(), first.id);
+  const restarted = await cluster.start(cluster.shop(), 6, options);
+  await cluster.until(() => restarted.isReady);
+  expect(isVoterOn(leader)).toBe(true);
+  await cluster.until(() => leader.node.roles(5) === 0);
+});

@@ -1,0 +1,126 @@
+/** Copies of a state in which a step is slow or fails. */
+
+import { describe, expect, it } from "vitest";
+import { decodeData, encodeData } from "../../../../host/machine/codec.js";
+import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { StateNeededError } from "../../../../host/replica/state/interpreter.js";
+import { RequestKind } from "../../../../host/transport/requests/peer-requests.js";
+import { Copies, type Store } from "./copies.js";
+
+async function restore({ file }: Store, snapshot: AsyncIterable<Uint8Array>): Promise<void> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of snapshot) pieces.push(piece);
+  Object.assign(file, JSON.parse(Buffer.concat(pieces).toString()));
+}
+
+/** A command after which its member copies a state, if the machine takes the error for fatal. */
+function needState(): never {
+  throw new StateNeededError("a test wants it", "");
+}
+
+it.each([
+  [2000, 1],
+  [11_000, 2],
+])("a restore that reads nothing for %i ms gets its copy in attempt %i", async (ms, expected) => {
+  const cluster = new Copies(3);
+  let attempts = 0;
+  const slowly: typeof restore = async (store, snapshot) => {
+    attempts++;
+    await cluster.wait(ms);
+    await restore(store, snapshot);
+  };
+  await cluster.found(cluster.shop());
+  await cluster.start(cluster.shop({ restore: slowly }), 4, { contact: 1 });
+  expect([await cluster.linesOf(4), attempts]).toEqual([["first"], expected]);
+  expect(cluster.told.includes("it waits for restore()")).toBe(expected > 1);
+});
+
+it("a restore that hangs does not hold up the commands of its source for ever", async () => {
+  const cluster = new Copies(1);
+  const snapshot = ({ file }: Store) => [...JSON.stringify(file)].map((char) => Buffer.from(char));
+  await cluster.found(cluster.shop({ snapshot }));
+  await cluster.start(cluster.shop({ restore: () => cluster.wait(30_000) }), 2, { contact: 1 });
+  await cluster.sleep(8000);
+  expect(await cluster.command(1, "add", "later")).toBe("later");
+});
+
+it("a source whose snapshot throws once says so, and is asked again", async () => {
+  const cluster = new Copies(1);
+  let calls = 0;
+  const snapshot = ({ file }: Store) => {
+    if (++calls === 1) throw new Error("the database is busy");
+    return [Buffer.from(JSON.stringify(file))];
+  };
+  await cluster.startAll(cluster.shop({ snapshot }));
+  await cluster.command(1, "add", "first");
+  const joiner = cluster.shop({ commands: { add: needState }, isFatal: () => true });
+  await cluster.start(joiner, 2, { contact: 1 });
+  await cluster.until(() => cluster.files(2).lines.length > 0 || cluster.failures.length > 0);
+  expect([cluster.failures, calls > 1]).toEqual([[], true]);
+  expect(cluster.told).toMatch(/member 1 could not send its state.*the database is busy/);
+});
+
+it("a late request does not continue a dropped transfer with the pieces of a later state", async () => {
+  const cluster = new Copies(2);
+  await cluster.startAll(cluster.shop());
+  const fetch = async (piece: number) => {
+    const request = encodeData({ transfer: 0.5, piece, index: 0 });
+    const { requests } = cluster.member(2).node;
+    return decodeData(await cluster.settle(requests.request(1, RequestKind.STATE, request, { timeout: 200 })));
+  };
+  expect(await fetch(0)).toBeInstanceOf(Uint8Array);
+  await cluster.command(1, "add", "later");
+  await fetch(0);
+  expect(await fetch(1)).toBe("later");
+});
+
+it("a copy replaces a store only when the record says so", async () => {
+  const cluster = new Copies(1);
+  await cluster.found(cluster.shop());
+  let isFull = true;
+  const write = async (text: string) => {
+    if (isFull && text.includes("copiedIndex")) throw new Error("the disk is full");
+  };
+  const record = new ReplicaRecord({ read: () => undefined, write }, "shop", 2);
+  await cluster.start(cluster.shop(), 2, { contact: 1, record });
+  await cluster.sleep(1000);
+  expect([cluster.files(2).index, cluster.told]).toEqual([0, expect.stringContaining("cannot write replica.json")]);
+  isFull = false;
+  expect(await cluster.linesOf(2)).toEqual(["first"]);
+});
+
+describe("after a copy, the leader's timer", () => {
+  /** Due at a time if the state is just the line "set". */
+  const timerAt = (time: number) => ({ tick: ({ file }: Store) => (file.lines.join() === "set" ? time : undefined) });
+  const tick = ({ added }: Store) => added.push("tick") && "the timer's result";
+
+  it("uses no other member's session, although the copy has covered its own", async () => {
+    const cluster = new Copies(3);
+    const dueAt = Date.now() + 5000;
+    const commands = {
+      tick,
+      add: ({ added }: Store, line: string) => added.push(line) && line,
+      failOn: ({ id }: Store, member: number) => (id === member ? cluster.wait(300).then(needState) : undefined),
+    };
+    const [leader, { id }] = await cluster.startAll(
+      cluster.shop({ commands, due: timerAt(dueAt), isFatal: () => true }),
+    );
+    await cluster.command(id, "add", "set");
+    await cluster.sleep(dueAt - Date.now() - 100);
+    await cluster.command(id, "failOn", leader.id);
+    await cluster.until(() => cluster.files(leader.id).lines.includes("tick"));
+    expect([leader.isLeader, await cluster.command(id, "add", "payment")]).toEqual([true, "payment"]);
+    expect(await cluster.linesOf(id)).toEqual(["set", "tick", "payment"]);
+  });
+
+  it("is read again, although the copy has the index of the last change", async () => {
+    const cluster = new Copies(3);
+    const add = ({ added, id }: Store, member: number) => void added.push(id === member ? "wrong" : "set");
+    const [leader, { id }] = await cluster.startAll(cluster.shop({ commands: { add, tick }, due: timerAt(0) }));
+    await cluster.command(leader.id, "add", leader.id);
+    await cluster.settle((leader as unknown as RunningReplica).operations.resync(id, 5000));
+    await cluster.sleep(5000);
+    expect([leader.isLeader, await cluster.linesOf(id)]).toEqual([true, ["set", "tick"]]);
+  });
+});
