@@ -1,5 +1,6 @@
 /** All mutants of the hosts. */
 
+import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
@@ -28,6 +29,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...WASM_MACHINE_MUTANTS,
   ...SQLITE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...COPY_MUTANTS,
   ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,

@@ -1,0 +1,67 @@
+/** Mutants of joins, and of copies of a state. A test on the virtual clock catches each. */
+
+import type { HostMutant } from "../mutant.js";
+
+const TRANSFER = "host/replica/copying/state-transfer.ts";
+const PROGRAMS = "host/replica/copying/earlier-programs.ts";
+const ACTIVATIONS = "host/replica/upgrades/failed-activations.ts";
+const MEMBERSHIP = "host/replica/cluster/membership.ts";
+
+type Row = readonly [name: string, rule: string, title: string, file: string, text: string, instead: string];
+
+// biome-ignore format: a table
+const TRANSFERS: readonly Row[] = [
+  ["ends-during-a-slow-restore", "The receiver keeps a transfer alive while its store is busy.", "for 2000 ms",
+    TRANSFER, "++idle <= patience", "false"],
+  ["never-gains-patience", "Each attempt waits longer for the store than the one before.", "for 11000 ms",
+    TRANSFER, "2 * patience", "patience"],
+  ["waits-for-a-hanging-restore", "A store that hangs does not hold up the commands of its source.", "restore that hangs",
+    TRANSFER, "++idle <= patience", "true"],
+  ["ends-with-a-failed-snapshot", "A source whose snapshot has failed is asked again.", "throws once",
+    TRANSFER, 'message }));\n      return "later";', 'message }));\n      return "never";'],
+  ["mixes-two-states", "A dropped transfer is never begun again.", "late request",
+    TRANSFER, "this.#dropped.get(from) === transfer", "false"],
+  ["precedes-its-record", "The record is durable before a copy replaces a store.", "record says so",
+    "host/replica/cluster/store-position.ts", "then(() => true, report)", "then(() => true, () => true)"],
+  ["lends-a-session-to-a-timer", "A timer uses only a session that it has opened itself.", "no other member's session",
+    "host/replica/calls/scheduler.ts", "if (!this.#hasSession) return false;", "while (!this.#hasSession) this.#session++;"],
+  ["hides-a-timer", "A loaded state counts as a change, whatever its index.", "is read again",
+    "host/replica/state/interpreter.ts", "this.#notifiedAt = 0;", ""],
+];
+
+// biome-ignore format: a table
+const JOINS: readonly Row[] = [
+  ["may-fail-unnoticed", "A new member whose copy is refused asks again.", "is refused",
+    PROGRAMS, "await this.replacement.replace(index)", "[await this.replacement.replace(index)]"],
+  ["is-forgotten-in-a-crash", "A member that has run nothing since it joined still needs its copy.", "between the leader's snapshot",
+    PROGRAMS, "!hasLog || lastApplied === 0", "!hasLog"],
+  ["is-spared-a-leader", "A new member copies a state even as the leader.", "is elected before",
+    PROGRAMS, "this.#isNew || !node.isLeader", "!node.isLeader"],
+  ["loses-its-only-source", "The only member with a state does not leave.", "with a state leaves",
+    MEMBERSHIP, "await this.states.hasOnlyState()", "false"],
+  ["revives-an-activation", "A member records the cancelled activations that its copy covers.", "passes over a cancelled",
+    ACTIVATIONS, "givesUp || isCancelled", 'givesUp && theirs !== "cancelled"'],
+  ["holds-up-a-cancellation", "A member that waits for a copy gives up an activation that has failed on a peer.", "with no snapshot",
+    ACTIVATIONS, "givesUp || isCancelled", "isCancelled"],
+  ["snapshot-holds-up-a-successor", "A join does not wait for a snapshot that cannot begin.", "with an old snapshot",
+    PROGRAMS, "queue.isStreaming && !queue.isReading", "false"],
+  ["leaves-a-successor-a-learner", "A successor trusts only a promotion that is committed.", "promotion is dropped",
+    MEMBERSHIP, "if (changePending) continue;", ""],
+  ["makes-a-learner-ready", "A successor that has lost its promotion is not ready.", "promotion is dropped",
+    MEMBERSHIP, "this.isUnconfirmed = true;", ""],
+];
+
+function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
+  return rows.map(([name, rule, title, file, text, instead]) => ({
+    name: `replica-copy-${name}`,
+    rule,
+    file,
+    text,
+    instead,
+    replicas: true,
+    tests: [`tests/host/replica/copying/${test}.test.ts`],
+    title,
+  }));
+}
+
+export const COPY_MUTANTS: readonly HostMutant[] = [...mutantsOf(TRANSFERS, "transfers"), ...mutantsOf(JOINS, "joins")];
