@@ -4,7 +4,7 @@ import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { INDEX, SEED, type Watchdog } from "../../../host/replica/state/stall-monitor.js";
 import type { ChaosTarget } from "../kernel/chaos.js";
 import type { ReplicaContext } from "../replicas/context.js";
-import type { History } from "./history.js";
+import type { Oracle } from "./oracle.js";
 import type { LedgerSettings } from "./settings.js";
 
 /** The option `stallTimeout`, in worlds with such handlers. */
@@ -20,7 +20,7 @@ export type Effect = "loops" | "hangs" | "exits" | number;
 /** The machine on which the handlers run. */
 export interface HandlerHost extends Pick<ChaosTarget, "end" | "pause"> {
   readonly id: number;
-  readonly history: History;
+  readonly oracle: Oracle;
   readonly skipValues: readonly string[];
   after(ms: number, task: () => void): void;
   stayDown(ms: number): void;

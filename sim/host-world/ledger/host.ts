@@ -15,7 +15,6 @@ import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
-import type { History } from "./history.js";
 import {
   type Drift,
   digestOf,
@@ -25,6 +24,7 @@ import {
   type LedgerFile,
   plainLedger,
 } from "./machine.js";
+import type { Oracle } from "./oracle.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
@@ -36,7 +36,7 @@ export interface LedgerContext extends DefectContext, DialContext {
   readonly hosts: readonly LedgerHost[];
   readonly members: readonly LedgerHost[];
   /** That of the present cluster. */
-  history: History;
+  oracle: Oracle;
   /** The program that was last deployed on all members. */
   code: LedgerCode;
 }
@@ -47,7 +47,7 @@ export class LedgerHost extends ReplicaHost {
   /** The option `members`; undefined with `join`. */
   listed: readonly Member[] | undefined;
   /** Set for a member of an earlier cluster. */
-  formerHistory: History | undefined;
+  formerOracle: Oracle | undefined;
   /** The option `restore`. It stays, as it would in a program. */
   backup: BackupContents | undefined;
   /** A command of the operator. It runs before the program, under the same faults, until it has succeeded. */
@@ -77,8 +77,8 @@ export class LedgerHost extends ReplicaHost {
   readonly #kept = new Map<string, LedgerCode | undefined>();
   #bundles: KeptBundles | undefined;
 
-  get history(): History {
-    return this.formerHistory ?? this.world.history;
+  get oracle(): Oracle {
+    return this.formerOracle ?? this.world.oracle;
   }
 
   /** The end of its process's latest pause, in ms. */
@@ -100,7 +100,7 @@ export class LedgerHost extends ReplicaHost {
   }
 
   program({ isAlive }: MemberProcess): Program {
-    const { history, id, world } = this;
+    const { oracle, id, world } = this;
     const { faults } = world.settings;
     if (faults.has("stall") || faults.has("bad-release")) this.handlers = new FaultyHandlers(world, this, isAlive);
     this.volume.writesAtOnce = faults.has("bad-release");
@@ -124,9 +124,9 @@ export class LedgerHost extends ReplicaHost {
         applied: (command, state) => {
           if (!isAlive()) return;
           if (this.isEmptied) world.violate("lost data", `member ${id} has lost its data, and takes part again`);
-          history.applied(id, command);
+          oracle.applied(id, command);
           this.drift = (state as Ledger).drift ?? 0;
-          history.checkDrift(id, command.index, this.drift);
+          oracle.checkDrift(id, command.index, this.drift);
         },
       },
     };
@@ -198,7 +198,7 @@ export class LedgerHost extends ReplicaHost {
       restore: backup && (() => backup),
       core: world.core,
       members: listed ?? [{ id, address }],
-      transport: new DiallingTransport(world, incarnation, address, parts.record, this.history),
+      transport: new DiallingTransport(world, incarnation, address, parts.record, this.oracle),
     };
   }
 
@@ -214,7 +214,7 @@ export class LedgerHost extends ReplicaHost {
       return true;
     }
     const { cause } = error as Error;
-    if (this.history.isSplit && (cause instanceof ChangedOutcomeError || cause instanceof StateNeededError)) {
+    if (this.oracle.isSplit && (cause instanceof ChangedOutcomeError || cause instanceof StateNeededError)) {
       this.world.probe("split members stopped");
       return true;
     }

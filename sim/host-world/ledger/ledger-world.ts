@@ -9,12 +9,12 @@ import type { WorldTotals } from "../kernel/world.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { NoRealWork } from "../replicas/real-work.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
-import { CarelessCaller } from "./careless-caller.js";
+import { CarelessCaller } from "./clients/careless-caller.js";
+import { RemoteClient } from "./clients/remote-client.js";
 import { type Defect, PROCESS_ENDED } from "./faulty-handlers.js";
-import { History } from "./history.js";
 import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
 import { LedgerOperator } from "./operator.js";
-import { RemoteClient } from "./remote-client.js";
+import { Oracle } from "./oracle.js";
 import type { LedgerSettings } from "./settings.js";
 import { Standings } from "./standings.js";
 import type { DiallingTransport } from "./transport.js";
@@ -30,7 +30,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   readonly defects = new Set<Defect>();
   readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
-  history = new History((rule, detail) => this.violate(rule, detail));
+  oracle = new Oracle((rule, detail) => this.violate(rule, detail));
   code: LedgerContext["code"] = { version: 1 };
   readonly #standings = new Standings(this);
   #operations = 0;
@@ -119,11 +119,11 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   /** @returns whether the call has succeeded in time */
   async #call(
-    { history, up }: LedgerHost,
-    call: (replica: RunningReplica, history: History) => Promise<void>,
+    { oracle, up }: LedgerHost,
+    call: (replica: RunningReplica, oracle: Oracle) => Promise<void>,
   ): Promise<boolean> {
     if (up === undefined) return false;
-    const outcome = await this.within(CALL_MS, () => call(up, history));
+    const outcome = await this.within(CALL_MS, () => call(up, oracle));
     if (outcome.kind === "error" && !this.#isExpected(outcome.error as Error)) throw outcome.error;
     if (outcome.kind === "ok") this.#answered++;
     return outcome.kind === "ok";
@@ -134,22 +134,22 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     return error instanceof RaftError || (isOfDefect && this.settings.faults.has("bad-release"));
   }
 
-  readonly #append = async ({ commands, id }: RunningReplica, history: History) => {
-    const [item, least] = [++this.#operations, history.length + 1];
+  readonly #append = async ({ commands, id }: RunningReplica, oracle: Oracle) => {
+    const [item, least] = [++this.#operations, oracle.length + 1];
     try {
-      history.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
+      oracle.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
     } catch (error) {
-      if ((error as Error).name === "CommandSkippedError") history.denied.add(item);
+      if ((error as Error).name === "CommandSkippedError") oracle.denied.add(item);
       throw error;
     }
-    history.promised.add(item);
+    oracle.promised.add(item);
   };
 
-  readonly #readAll = async ({ id, queries }: RunningReplica, history: History) => {
+  readonly #readAll = async ({ id, queries }: RunningReplica, oracle: Oracle) => {
     this.#operations++;
-    const [promised, least] = [[...history.promised], history.length];
+    const [promised, least] = [[...oracle.promised], oracle.length];
     const items = (await queries["items"]?.()) as number[];
-    history.checkItems(id, items, promised);
-    history.saw(id, items.length, least);
+    oracle.checkItems(id, items, promised);
+    oracle.saw(id, items.length, least);
   };
 }

@@ -6,15 +6,15 @@ import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
 import { Mount } from "../disk/mount.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
-import { BadRelease } from "./bad-releases.js";
-import { BundleDeployments } from "./bundle-deployments.js";
-import { Deployments } from "./deployments.js";
-import { Disasters, takeBackup } from "./disasters.js";
 import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 import { plainLedger } from "./machine.js";
-import { FatalCommands } from "./skips.js";
-import { Split } from "./splits.js";
 import { slowDown, stallLeaders } from "./standings.js";
+import { BadRelease } from "./tasks/bad-releases.js";
+import { BundleDeployments } from "./tasks/bundle-deployments.js";
+import { Deployments } from "./tasks/deployments.js";
+import { Disasters, takeBackup } from "./tasks/disasters.js";
+import { FatalCommands } from "./tasks/skips.js";
+import { Split } from "./tasks/splits.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;

@@ -5,7 +5,7 @@ import { checkCluster, NO_IDENTITY } from "../../../host/transport/cluster-ident
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import type { World } from "../kernel/world.js";
-import type { History } from "./history.js";
+import type { Oracle } from "./oracle.js";
 
 export interface DialContext extends Pick<World, "network" | "probe" | "queue" | "violate"> {
   /** The latest transport that has listened at each address. */
@@ -22,7 +22,7 @@ export class DiallingTransport implements Transport {
     private readonly incarnation: Incarnation,
     private readonly address: string,
     private readonly record: { readonly identity: bigint },
-    private readonly history: History,
+    private readonly oracle: Oracle,
   ) {}
 
   async start(events: TransportEvents): Promise<void> {
@@ -75,7 +75,7 @@ export class DiallingTransport implements Transport {
       return mismatch;
     }
     // An empty member cannot tell two clusters apart.
-    if (other.history !== this.history && [this, other].every(({ record }) => record.identity !== NO_IDENTITY))
+    if (other.oracle !== this.oracle && [this, other].every(({ record }) => record.identity !== NO_IDENTITY))
       this.world.violate(
         "isolation",
         `members ${this.incarnation.id} and ${peer} connect, although one is of a former cluster`,

@@ -1,9 +1,9 @@
 /** The operator changes the ledger's program. None of these deployments may change an outcome, or stop a member for good. */
 
-import type { Rng } from "../kernel/rng.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
-import type { LedgerCode } from "./machine.js";
-import { SNAPSHOT_FAULTS } from "./settings.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
+import type { LedgerCode } from "../machine.js";
+import { SNAPSHOT_FAULTS } from "../settings.js";
 
 /** ms between two looks, and ms for which a trial runs. */
 const POLL_MS = 100;
@@ -89,7 +89,7 @@ export class Deployments {
     const next = { ...world.code, version: world.code.version + 1 };
     // No replay meets a recorded outcome, which would stop the member at once.
     host.end("kill");
-    await this.#roll([host], { ...next, previousWrongFrom: host.history.lastIndex + 1 });
+    await this.#roll([host], { ...next, previousWrongFrom: host.oracle.lastIndex + 1 });
     while (!(await this.#hasNoticed(host))) {
       await world.within(TRIAL_MS, async () => host.up?.commands["append"]?.(OWN_ITEMS + world.queue.now));
       await world.sleep(POLL_MS);

@@ -1,4 +1,4 @@
-/** The promises of one cluster. A recovery or a restore founds another cluster, with a history of its own. */
+/** The promises of one cluster. A recovery or a restore founds another cluster, with an oracle of its own. */
 
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
 import { MARK_PERIOD } from "./machine.js";
@@ -6,7 +6,7 @@ import { MARK_PERIOD } from "./machine.js";
 /** A run is much shorter. */
 const DAY_MS = 86_400_000;
 
-export class History {
+export class Oracle {
   /** The greatest length of the ledger that a client has seen. */
   length = 0;
   /** The items that must be in the ledger. */

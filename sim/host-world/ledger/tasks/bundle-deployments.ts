@@ -1,9 +1,9 @@
 /** The operator ships the ledger as bundles, each with other results. Every command must run with the same bundle on all members, and in every replay. */
 
-import type { Rng } from "../kernel/rng.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext } from "../host.js";
+import { digestOf, type LedgerCode } from "../machine.js";
 import { roll } from "./deployments.js";
-import type { LedgerContext } from "./host.js";
-import { digestOf, type LedgerCode } from "./machine.js";
 
 const POLL_MS = 100;
 /** The longest time between two steps of a roll-out, in ms. */

@@ -1,12 +1,12 @@
 /** A client of `connect` for each cluster in turn. It appends with and without keys, and watches the ledger. */
 
-import { type Client, connectOn } from "../../../host/client/replica/connect.js";
-import { RaftError } from "../../../host/node/errors.js";
-import { KeyLimitError } from "../../../host/replica/errors.js";
-import { Incarnation } from "../kernel/incarnation.js";
-import type { Rng } from "../kernel/rng.js";
-import type { History } from "./history.js";
-import type { LedgerContext } from "./host.js";
+import { type Client, connectOn } from "../../../../host/client/replica/connect.js";
+import { RaftError } from "../../../../host/node/errors.js";
+import { KeyLimitError } from "../../../../host/replica/errors.js";
+import { Incarnation } from "../../kernel/incarnation.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext } from "../host.js";
+import type { Oracle } from "../oracle.js";
 import { simulatedFetch } from "./simulated-fetch.js";
 
 /** Each name stands for the member at its position. */
@@ -44,33 +44,33 @@ export class RemoteClient {
   async run(isServing: () => boolean): Promise<void> {
     const { random, world } = this;
     while (isServing()) {
-      const { history } = world;
+      const { oracle } = world;
       const fetch = simulatedFetch(world, this.#process, (name) => {
-        const hosts = world.members.filter((host) => host.history === history);
+        const hosts = world.members.filter((host) => host.oracle === oracle);
         return hosts[URLS.indexOf(`http://${name}`) % hosts.length];
       });
       const client: LedgerClient = connectOn(this.#process, URLS, { fetch });
-      const isOpen = () => isServing() && world.history === history;
-      world.spawn(this.#keepWatching(client, history, isOpen));
+      const isOpen = () => isServing() && world.oracle === oracle;
+      world.spawn(this.#keepWatching(client, oracle, isOpen));
       while (isOpen()) {
-        world.spawn(this.#append(client, history));
+        world.spawn(this.#append(client, oracle));
         await world.sleep(1 + random.below(8 * world.settings.thinking));
       }
       client.close();
     }
   }
 
-  async #append({ commands }: LedgerClient, history: History): Promise<void> {
+  async #append({ commands }: LedgerClient, oracle: Oracle): Promise<void> {
     const { random, world } = this;
-    const [item, least] = [this.nextItem(), history.length + 1];
+    const [item, least] = [this.nextItem(), oracle.length + 1];
     const options = {
       key: random.oneIn(3) ? `item-${item}` : undefined,
       timeout: TIMEOUTS[random.below(TIMEOUTS.length)],
     };
     try {
       const length = await commands.append(item, options);
-      history.saw(OUTSIDE, length, least);
-      history.promised.add(item);
+      oracle.saw(OUTSIDE, length, least);
+      oracle.promised.add(item);
       world.probe("commands of remote clients");
       if (options.key === undefined) return;
       await world.sleep(random.below(3000));
@@ -79,13 +79,13 @@ export class RemoteClient {
         world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
     } catch (error) {
       // A key that has a result keeps it, even while its command is off.
-      if (this.#isSkipped(error, "COMMAND_SKIPPED") && !history.promised.has(item)) return;
+      if (this.#isSkipped(error, "COMMAND_SKIPPED") && !oracle.promised.has(item)) return;
       if (!(error instanceof RaftError)) throw error;
       if (error instanceof KeyLimitError) {
         world.probe("keys refused at their limit");
-        if (history.promised.has(item)) world.violate("keys", `the key ${options.key} was taken, and then refused`);
+        if (oracle.promised.has(item)) world.violate("keys", `the key ${options.key} was taken, and then refused`);
       }
-      if (error.definite && !history.promised.has(item)) history.denied.add(item);
+      if (error.definite && !oracle.promised.has(item)) oracle.denied.add(item);
     }
   }
 
@@ -94,10 +94,10 @@ export class RemoteClient {
   }
 
   /** Like a page that is reloaded while its query is off. */
-  async #keepWatching(client: LedgerClient, history: History, isOpen: () => boolean): Promise<void> {
+  async #keepWatching(client: LedgerClient, oracle: Oracle, isOpen: () => boolean): Promise<void> {
     for (; isOpen(); await this.world.sleep(RELOAD_MS)) {
       try {
-        return await this.#watch(client, history);
+        return await this.#watch(client, oracle);
       } catch (error) {
         if (!this.#isSkipped(error, "QUERY_SKIPPED")) throw error;
         this.world.probe("live queries turned off");
@@ -105,12 +105,12 @@ export class RemoteClient {
     }
   }
 
-  async #watch({ watch }: LedgerClient, history: History): Promise<void> {
+  async #watch({ watch }: LedgerClient, oracle: Oracle): Promise<void> {
     let last = -1;
     for await (const { length } of watch.items(undefined, { timeout: Number.POSITIVE_INFINITY })) {
       if (length <= last) this.world.violate("live queries", `a watcher saw ${last} items, and then ${length}`);
       this.world.probe("results of live queries");
-      history.saw(OUTSIDE, length, 0);
+      oracle.saw(OUTSIDE, length, 0);
       last = length;
     }
   }

@@ -1,14 +1,14 @@
 /** Commands that end every process that runs them. The operator skips each on some members, and the others must learn that from them. */
 
-import { UsageError } from "../../../host/base/usage-error.js";
-import type { CommandContext, Machine } from "../../../host/machine/machine.js";
-import { skipCommand } from "../../../host/recovery/skip.js";
-import { ProgressFile } from "../../../host/replica/faulty-code/progress-file.js";
-import { DIRECTORY } from "../disk/directory.js";
-import { Mount } from "../disk/mount.js";
-import type { Incarnation } from "../kernel/incarnation.js";
-import type { Rng } from "../kernel/rng.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
+import { UsageError } from "../../../../host/base/usage-error.js";
+import type { CommandContext, Machine } from "../../../../host/machine/machine.js";
+import { skipCommand } from "../../../../host/recovery/skip.js";
+import { ProgressFile } from "../../../../host/replica/faulty-code/progress-file.js";
+import { DIRECTORY } from "../../disk/directory.js";
+import { Mount } from "../../disk/mount.js";
+import type { Incarnation } from "../../kernel/incarnation.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
 
 /** ms between two looks, and ms that a call may take. */
 const POLL_MS = 100;
@@ -49,7 +49,7 @@ export class FatalCommands {
     const index = this.#indexes.get(item) ?? 0;
     // If the command is committed after all, it is an ordinary one.
     if (index === 0) return void this.#indexes.delete(item);
-    world.history.denied.add(item);
+    world.oracle.denied.add(item);
     await this.#skipOnSome(index, random);
     if (key === undefined) return;
     while (caller.up?.isReady !== true) await world.sleep(POLL_MS);

@@ -1,18 +1,23 @@
 /** `fetch` for a client in the world of replicas. Its requests cross the simulated network, and reach the production routes of calls. */
 
-import { TimeSlicer } from "../../../host/base/time-slicer.js";
-import type { Fetch, FetchResponse } from "../../../host/client/replica/endpoints.js";
-import { CBOR_SEQUENCE_TYPE, EVENT_STREAM_TYPE, MAX_REQUEST_MS, Path } from "../../../host/client/replica/protocol.js";
-import { CallProtocol } from "../../../host/handler/call-protocol.js";
-import { replicaTarget } from "../../../host/handler/replica-target.js";
-import { type CallRoute, routeOf } from "../../../host/handler/requests.js";
-import type { RequestHandler } from "../../../host/http/message.js";
-import { BytePipe } from "../../../host/machine/byte-stream.js";
-import type { RunningReplica } from "../../../host/replica/replica.js";
-import { requestInProcess } from "../../../host/server/net/http/in-process.js";
-import type { Incarnation } from "../kernel/incarnation.js";
-import { type HttpEndpoint, sendRequest } from "../servers/http.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
+import { TimeSlicer } from "../../../../host/base/time-slicer.js";
+import type { Fetch, FetchResponse } from "../../../../host/client/replica/endpoints.js";
+import {
+  CBOR_SEQUENCE_TYPE,
+  EVENT_STREAM_TYPE,
+  MAX_REQUEST_MS,
+  Path,
+} from "../../../../host/client/replica/protocol.js";
+import { CallProtocol } from "../../../../host/handler/call-protocol.js";
+import { replicaTarget } from "../../../../host/handler/replica-target.js";
+import { type CallRoute, routeOf } from "../../../../host/handler/requests.js";
+import type { RequestHandler } from "../../../../host/http/message.js";
+import { BytePipe } from "../../../../host/machine/byte-stream.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { requestInProcess } from "../../../../host/server/net/http/in-process.js";
+import type { Incarnation } from "../../kernel/incarnation.js";
+import { type HttpEndpoint, sendRequest } from "../../servers/http.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
 
 const CBOR_NULL = 0xf6;
 

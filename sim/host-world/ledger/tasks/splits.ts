@@ -1,8 +1,8 @@
 /** Some members compute other values for a while, as another release of Node would, and the operator mends that with a resync. */
 
-import type { RunningReplica } from "../../../host/replica/replica.js";
-import type { Rng } from "../kernel/rng.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
 
 /** ms between two looks, and the time limit of a request. */
 const POLL_MS = 100;
@@ -20,16 +20,16 @@ export class Split {
 
   async run(): Promise<void> {
     const { random, world } = this;
-    const { history, members } = world;
+    const { oracle, members } = world;
     const drifting = members.filter(() => random.oneIn(2));
     if (drifting.length === 0 || members.length < 2) return;
     world.faults.count("split", () => `members ${drifting.map(({ id }) => id).join(", ")} compute other values`);
-    const first = history.lastIndex + 1;
+    const first = oracle.lastIndex + 1;
     const drift = { first, last: first + SPLIT_LENGTH, changesOutcomes: random.oneIn(2) };
-    history.agreedDrift = undefined;
-    history.isSplit = true;
+    oracle.agreedDrift = undefined;
+    oracle.isSplit = true;
     for (const host of drifting) host.drifts.push(drift);
-    while (history.lastIndex <= drift.last) {
+    while (oracle.lastIndex <= drift.last) {
       await world.within(REQUEST_MS, async () => this.#pick().up?.commands["append"]?.(OWN_ITEMS + world.queue.now));
       await world.sleep(POLL_MS);
     }
@@ -40,8 +40,8 @@ export class Split {
     upgraded?.end("kill");
     // A member that needs a snapshot gets the leader's, which may have another state.
     while (!(await this.#resync(upgraded))) world.probe("resyncs repeated");
-    history.agreedDrift = { value: this.#pick().drift, since: history.lastIndex };
-    history.isSplit = false;
+    oracle.agreedDrift = { value: this.#pick().drift, since: oracle.lastIndex };
+    oracle.isSplit = false;
     while (!world.members.every(({ up }) => up?.isReady === true && !up.operations.seesDifference))
       await world.sleep(POLL_MS);
     this.#pick().end("kill");

@@ -3,18 +3,18 @@
  * later, as the cluster that they were.
  */
 
-import { concat } from "../../../host/base/bytes.js";
-import { StoppedMember } from "../../../host/recovery/stopped-member.js";
-import type { BackupContents } from "../../../host/replica/parts.js";
-import { EntryKind, encodeEntry } from "../../../host/replica/state/entry.js";
-import type { IndexRange } from "../../../host/traits/repair.js";
-import { isFinal } from "../../../host/transport/cluster-identity.js";
-import { DIRECTORY } from "../disk/directory.js";
-import { damageEntry } from "../disk/log-damage.js";
-import { Mount } from "../disk/mount.js";
-import type { Rng } from "../kernel/rng.js";
-import { History } from "./history.js";
-import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
+import { concat } from "../../../../host/base/bytes.js";
+import { StoppedMember } from "../../../../host/recovery/stopped-member.js";
+import type { BackupContents } from "../../../../host/replica/parts.js";
+import { EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
+import type { IndexRange } from "../../../../host/traits/repair.js";
+import { isFinal } from "../../../../host/transport/cluster-identity.js";
+import { DIRECTORY } from "../../disk/directory.js";
+import { damageEntry } from "../../disk/log-damage.js";
+import { Mount } from "../../disk/mount.js";
+import type { Rng } from "../../kernel/rng.js";
+import { type LedgerContext, type LedgerHost, memberOf } from "../host.js";
+import { Oracle } from "../oracle.js";
 
 const POLL_MS = 100;
 /** ms for which the former members run, and that a backup may take. */
@@ -45,7 +45,7 @@ export class Disasters {
   /** The survivor must keep all that it had applied, except the entries that the recovery names. */
   async recover(survivor: LedgerHost): Promise<void> {
     const { random, world } = this;
-    const old = world.history;
+    const old = world.oracle;
     await world.sleep(random.below(VISIT_MS));
     const { applied = 0, durable = 0 } = survivor.up?.node.status ?? {};
     world.faults.count("disaster", () => `a cluster is recovered from member ${survivor.id}`);
@@ -70,10 +70,10 @@ export class Disasters {
         }
         await stopped.write([memberOf(survivor)]);
         stopped.release();
-        world.history.rewrittenUpTo = dropped.length > 0 ? lastIndex : old.rewrittenUpTo;
+        world.oracle.rewrittenUpTo = dropped.length > 0 ? lastIndex : old.rewrittenUpTo;
         const isDropped = (index: number) => dropped.some(({ first, last }) => index >= first && index <= last);
-        for (const item of old.itemsAt((index) => index <= end && !isDropped(index))) world.history.promised.add(item);
-        for (const item of old.itemsAt(isDropped)) world.history.dropped.add(item);
+        for (const item of old.itemsAt((index) => index <= end && !isDropped(index))) world.oracle.promised.add(item);
+        for (const item of old.itemsAt(isDropped)) world.oracle.dropped.add(item);
         world.probe(dropped.length > 0 ? "replicas recovered with a loss" : "replicas recovered");
       };
     });
@@ -82,7 +82,7 @@ export class Disasters {
   /** Some members restore the backup under their old ids and addresses. A majority of them may then do so again. */
   async restore(source: LedgerHost): Promise<void> {
     const { random, world } = this;
-    const promised = [...world.history.promised];
+    const promised = [...world.oracle.promised];
     const taken = await world.within(VISIT_MS, async () => takeBackup(source));
     const backup = taken.kind === "ok" ? taken.value : undefined;
     if (backup === undefined) return;
@@ -110,7 +110,7 @@ export class Disasters {
     start(forgotten, "former");
     await world.sleep(VISIT_MS);
     prepare(forgotten);
-    for (const host of forgotten) host.formerHistory = undefined;
+    for (const host of forgotten) host.formerOracle = undefined;
     start(forgotten, "member");
     world.probe("backups restored twice");
   }
@@ -136,10 +136,10 @@ export class Disasters {
   /** Ends the present cluster. Only the former members keep its history. */
   async #stopAll(former: readonly LedgerHost[], inherited: readonly number[]): Promise<void> {
     const { world } = this;
-    for (const host of former) host.formerHistory = world.history;
+    for (const host of former) host.formerOracle = world.oracle;
     for (const host of world.members) host.retire();
     await world.sleep(DRAIN_MS);
-    world.history = new History((rule, detail) => world.violate(rule, detail), inherited);
+    world.oracle = new Oracle((rule, detail) => world.violate(rule, detail), inherited);
   }
 
   /** @returns whether the log had an entry of the drawn kind */

@@ -3,13 +3,13 @@
  * again. Then the operator corrects the bundle or rolls it back, and removes the variable.
  */
 
-import type { Rng } from "../kernel/rng.js";
+import type { Rng } from "../../kernel/rng.js";
+import { type Effect, type HandlerHost, type HandlerRun, STALL_MS } from "../faulty-handlers.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
+import { digestOf, type LedgerCode } from "../machine.js";
+import type { Oracle } from "../oracle.js";
 import { BundleDeployments } from "./bundle-deployments.js";
 import { roll } from "./deployments.js";
-import { type Effect, type HandlerHost, type HandlerRun, STALL_MS } from "./faulty-handlers.js";
-import type { History } from "./history.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
-import { digestOf, type LedgerCode } from "./machine.js";
 
 /** ms between two looks, ms that a call may take, and the longest time between two restarts. */
 const POLL_MS = 100;
@@ -31,7 +31,7 @@ export class BadRelease {
   /** Whether the handler never finishes, on any member. */
   readonly #isFatal: boolean;
   readonly #code: LedgerCode;
-  readonly #history: History;
+  readonly #oracle: Oracle;
   /** The members on which the defect has shown. */
   readonly #struck = new Set<HandlerHost>();
   /** A command is faulty after this index; and the first index at which it has been. */
@@ -52,7 +52,7 @@ export class BadRelease {
     if (isEndless && world.members.length > 1 && random.oneIn(3)) this.#victim = this.#pick(world.members);
     this.#isFatal = typeof this.#effect !== "number" && this.#victim === undefined;
     this.#code = { ...world.code, defect: world.queue.now };
-    this.#history = world.history;
+    this.#oracle = world.oracle;
   }
 
   async run(): Promise<void> {
@@ -62,7 +62,7 @@ export class BadRelease {
     const fault = `${HANDLERS[this.#name]} ${effect}${this.#victim ? ` on member ${this.#victim.id}` : ""}`;
     world.faults.count("bad-release", () => `a bundle is deployed whose ${fault}`);
     await deployments.activate(this.#code);
-    this.#soundUpTo = world.history.lastIndex;
+    this.#soundUpTo = world.oracle.lastIndex;
     world.printed.length = 0;
     const defect = (run: HandlerRun) => this.#effectOn(run);
     world.defects.add(defect);
@@ -85,7 +85,7 @@ export class BadRelease {
   #effectOn({ bundle, host, index, name, skipValues }: HandlerRun): Effect | undefined {
     if (name !== this.#name || bundle !== digestOf(this.#code) || host !== (this.#victim ?? host)) return undefined;
     // A recovery may lose the correction, or the entry from which a command is off.
-    if (host.history !== this.#history && (index === undefined || host.history.rewrittenUpTo > 0)) return undefined;
+    if (host.oracle !== this.#oracle && (index === undefined || host.oracle.rewrittenUpTo > 0)) return undefined;
     if (index !== undefined && index <= this.#soundUpTo) return undefined;
     this.#index ??= index;
     if (!this.#isFatal && index !== this.#index) return undefined;
@@ -165,13 +165,13 @@ export class BadRelease {
   }
 
   /** @returns "ok", "late", or the name of the error */
-  async #call({ history, up }: LedgerHost, name: "append" | "items"): Promise<string> {
+  async #call({ oracle, up }: LedgerHost, name: "append" | "items"): Promise<string> {
     const { world } = this;
     if (up === undefined) return "late";
     const item = OWN_ITEMS + world.queue.now;
     const call = async () => (name === "append" ? up.commands[name]?.(item) : up.queries[name]?.());
     const outcome = await world.within(CALL_MS, call);
-    if (outcome.kind === "ok" && name === "append") history.promised.add(item);
+    if (outcome.kind === "ok" && name === "append") oracle.promised.add(item);
     return outcome.kind === "error" ? (outcome.error as Error).name : outcome.kind;
   }
 

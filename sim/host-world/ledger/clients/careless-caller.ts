@@ -1,10 +1,10 @@
 /** A caller whose inputs end up in the fields of errors, and who shares its keys with another caller. No member may stop because of it. */
 
-import { RaftError } from "../../../host/node/errors.js";
-import type { Rng } from "../kernel/rng.js";
-import { PROCESS_ENDED } from "./faulty-handlers.js";
-import type { LedgerContext } from "./host.js";
-import { REFUSE } from "./machine.js";
+import { RaftError } from "../../../../host/node/errors.js";
+import type { Rng } from "../../kernel/rng.js";
+import { PROCESS_ENDED } from "../faulty-handlers.js";
+import type { LedgerContext } from "../host.js";
+import { REFUSE } from "../machine.js";
 
 const CALL_MS = 1000;
 const CALLERS = ["ada", "bob", undefined];
