@@ -9,10 +9,12 @@ export function counterTables(
   tables: Readonly<Record<string, Readonly<Record<string, number>>>>,
 ): string[] {
   if (!verbose) return [];
+  const names = Object.values(tables).flatMap((counts) => Object.keys(counts));
+  const width = Math.max(NAME_WIDTH, ...names.map(({ length }) => length));
   return Object.entries(tables).flatMap(([title, counts]) => [
     `${title}:`,
     ...Object.entries(counts)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, count]) => `  ${name.padEnd(NAME_WIDTH)}${`${count}`.padStart(COUNT_WIDTH)}`),
+      .map(([name, count]) => `  ${name.padEnd(width)}${`${count}`.padStart(COUNT_WIDTH)}`),
   ]);
 }

@@ -59,6 +59,7 @@ async function live(world: World, steps: number, script: Script | undefined): Pr
   if (script !== undefined) script.end = { steps: world.steps, at: world.queue.now };
   const recovery = world.violation === undefined ? await world.finish() : undefined;
   world.isRunning = false;
+  await world.close?.();
   return recovery;
 }
 

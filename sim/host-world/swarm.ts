@@ -45,11 +45,14 @@ const KEYS = [1, 6, 6, 12];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x2f0b4a91;
 
+/** With a log that outlasts its snapshots, a new replica replays it or copies a state. Otherwise it gets a snapshot. */
+const LONG_LOG = { ...HOST_CAPACITY, keepEntries: 10_000 };
+
 /** The worlds that a campaign can run. */
 export const SWARMS = {
   all: withEmfile(drawHostSwarm),
   servers: withEmfile(drawServerSwarm),
-  replicas: withEmfile(drawReplicaSwarm),
+  replicas: withEmfile((seed) => ({ ...drawReplicaSwarm(seed), capacity: seed % 4 < 2 ? LONG_LOG : HOST_CAPACITY })),
 } as const;
 
 function withEmfile(draw: (seed: number) => Partial<HostSettings>): typeof draw {

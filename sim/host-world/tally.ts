@@ -104,6 +104,19 @@ const REPLICA_PROBES: readonly string[] = [
   "standing: stalled",
   "requests for a state refused",
   "handlers turned off: append",
+  "tasks that overlap",
+  "successors of lost members",
+  "activations cancelled",
+  "migrations that pass on some members, or at a later attempt",
+  "migrations rolled back",
+  "disputed commands kept",
+  "disputed commands dropped",
+  "resyncs overruled",
+  "sessions evicted",
+  "items of the outbox sent",
+  "disturbed step: a piece of a copy",
+  "disturbed step: the record of failedActivations",
+  "disturbed step: the entry of a replacement",
 ];
 
 /** Sums over runs. */

@@ -84,6 +84,8 @@ const settingsSchema = v.object({
   replicas: v.exactOptional(
     v.object({
       isDurable: v.boolean(),
+      isSqlite: v.exactOptional(v.boolean()),
+      isAimed: v.exactOptional(v.boolean()),
       isApplication: v.exactOptional(v.boolean()),
       keyBytes: v.exactOptional(positive),
       hasCarelessCaller: v.exactOptional(v.boolean()),

@@ -31,8 +31,8 @@ const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The runner of a checkout. */
 const RUNNER = "dist/sim/mutants/runner.js";
 
-/** About as many worlds of replicas as one core runs in a minute. */
-const REPLICA_RUNS = 150;
+/** The worlds of replicas that one core runs in a few minutes. */
+const REPLICA_RUNS = 100;
 /** About as many worlds of servers as one core runs in a minute. */
 const SERVER_RUNS = 40;
 

@@ -8,7 +8,7 @@ import type { SimFlags } from "../sim-flags.js";
 import { describeCampaign } from "./report.js";
 
 /** So many runs inject every fault and reach every rare path. */
-const SUFFICIENT_RUNS = 3000;
+const SUFFICIENT_RUNS = { hosts: 3000, replicas: 1000 };
 
 export async function hostCampaign(
   flags: ReportFlags & Pick<SimFlags, "jobs" | "replicas" | "seed" | "servers" | "share">,
@@ -20,7 +20,7 @@ export async function hostCampaign(
     parts: "faults",
     prefix: "host-",
     hasPage: false,
-    sufficientRuns: SUFFICIENT_RUNS,
+    sufficientRuns: replicas ? SUFFICIENT_RUNS.replicas : SUFFICIENT_RUNS.hosts,
   });
   const result = await runHostCampaign(
     { seed, runs, minutes, jobs, servers, replicas },

@@ -95,6 +95,7 @@ export interface ChaosOperator {
   skip?(): void;
   stall?(): void;
   deployBadRelease?(): void;
+  migrate?(): void;
 }
 
 export interface ChaosWorld {
@@ -265,6 +266,9 @@ export class Chaos {
         return;
       case "bad-release":
         operator.deployBadRelease?.();
+        return;
+      case "migration":
+        operator.migrate?.();
         return;
       case "move":
         operator.move?.();

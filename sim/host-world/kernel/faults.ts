@@ -53,6 +53,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   skip: 20,
   stall: 20,
   "bad-release": 20,
+  migration: 20,
 };
 
 export * from "./fault-kinds.js";

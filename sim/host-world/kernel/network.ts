@@ -72,6 +72,11 @@ export class Network {
     this.#cut.add(`${from}>${to}`);
   }
 
+  /** Cuts all links between two groups of nodes, in both directions. */
+  isolate(side: readonly NodeId[], others: readonly NodeId[]): void {
+    for (const other of others) for (const id of side) this.#cut.add(`${id}>${other}`).add(`${other}>${id}`);
+  }
+
   heal(): void {
     this.#cut.clear();
   }

@@ -48,4 +48,8 @@ export class Rng {
     this.#drawn++;
     return this.#random.oneIn(times);
   }
+
+  pick<Value>(values: readonly Value[]): Value {
+    return values[this.below(values.length)] as Value;
+  }
 }

@@ -91,6 +91,9 @@ export abstract class World implements ChaosWorld {
    */
   abstract finish(): Promise<number | undefined>;
 
+  /** Releases the real files of a world that has some. */
+  close?(): Promise<void>;
+
   abstract totals(): WorldTotals;
 
   abstract leaderId(): number | undefined;

@@ -14,7 +14,7 @@ const SUPERVISOR_MS = 3 * STALL_MS;
 /** The name of the error that all handlers throw once their process has ended, so that it acknowledges nothing more. */
 export const PROCESS_ENDED = "ProcessEndedError";
 
-/** A number is the handler's time in ms. Only the handlers of a durable machine can wait: in memory, they block the process. */
+/** A number is the handler's time in ms. A handler that cannot wait blocks the process. */
 export type Effect = "loops" | "hangs" | "exits" | number;
 
 /** The machine on which the handlers run. */
@@ -46,6 +46,8 @@ export interface DefectContext extends ReplicaContext {
   /** The watchdogs' texts and the notices of all members. */
   readonly printed: string[];
   readonly milliseconds: number;
+  /** Whether handlers can wait in virtual time: those of a durable machine, unless it has real files. */
+  readonly canWait: boolean;
 }
 
 type Handler = (state: unknown, input: unknown, context?: Partial<CommandContext>) => unknown;
@@ -100,7 +102,7 @@ export class FaultyHandlers implements Watchdog {
 
   #suffer(effect: Effect, { index }: HandlerRun): Promise<void> | undefined {
     const { host, world } = this;
-    if (effect === "loops" || effect === "exits" || !world.settings.replicas.isDurable) return void this.#block(effect);
+    if (effect === "loops" || effect === "exits" || !world.canWait) return void this.#block(effect);
     this.waiting = { isCommand: index !== undefined, since: world.milliseconds };
     return new Promise((resolve) => {
       if (effect === "hangs") return host.after(SUPERVISOR_MS, () => host.end("kill"));

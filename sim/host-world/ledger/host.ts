@@ -1,44 +1,74 @@
 /** A machine that runs the ledger, with the settings that its operator has given it. */
 
+import { describeError } from "../../../host/base/fs-errors.js";
 import type { CoreModule } from "../../../host/core/module.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import { ForeignMajorityError } from "../../../host/member/restore-guard.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
-import type { BackupContents, ReplicaParts } from "../../../host/replica/parts.js";
-import type { KeptBundles } from "../../../host/replica/state/bundles.js";
+import type { ReplicaNotice } from "../../../host/replica/notices.js";
+import type { BackupContents, BackupWriter, ReplicaParts } from "../../../host/replica/parts.js";
 import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
+import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
+import type { Aims } from "./aims.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
 import {
   type Drift,
   digestOf,
   durableLedger,
+  emptyLedger,
   type Ledger,
   type LedgerCode,
   type LedgerFile,
+  type LedgerProgram,
   plainLedger,
 } from "./machine.js";
-import type { Oracle } from "./oracle.js";
+import type { Oracle, View } from "./oracle.js";
+import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
+import { before, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
 /** The time that a process takes to start. */
 const RESTART_MS = 200;
 
+/** Says what has yet to happen when faults have stopped; undefined if nothing. */
+export type Goal = () => string | undefined;
+
 export interface LedgerContext extends DefectContext, DialContext {
   readonly core: CoreModule;
   readonly hosts: readonly LedgerHost[];
   readonly members: readonly LedgerHost[];
-  /** That of the present cluster. */
+  readonly aims: Aims;
+  readonly goals: Set<Goal>;
+  /** The parts of the program that are the same in all releases. */
+  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs">;
+  /** Set in a world of SQLite. */
+  readonly driver: SqliteDriver | undefined;
+  /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
+  readonly activeCode: LedgerCode;
+  readonly operator: {
+    /** @returns false if no member can come or go at present */
+    changeMembers(change: string, host: LedgerHost): boolean;
+    /** @returns a function that tells whether the members have stayed the same since this call */
+    watchMembers(): () => boolean;
+  };
+  /** The oracle of the present cluster. */
   oracle: Oracle;
   /** The program that was last deployed on all members. */
   code: LedgerCode;
+  addHost(): LedgerHost;
+  leaderId(): number | undefined;
+  /** A number that is not in the ledger. */
+  nextItem(): number;
+  /** Adds a line to the story that a failure prints. */
+  log(text: string): void;
 }
 
 export class LedgerHost extends ReplicaHost {
@@ -46,6 +76,12 @@ export class LedgerHost extends ReplicaHost {
   address = addressOf(this.id);
   /** The option `members`; undefined with `join`. */
   listed: readonly Member[] | undefined;
+  /** The option `replaces`. */
+  replaces: number | undefined;
+  /** Whether it is a founder, or a start with `join` has succeeded. */
+  hasJoined = false;
+  /** Whether it has joined, or is joining, and still runs its first process. */
+  isNew = false;
   /** Set for a member of an earlier cluster. */
   formerOracle: Oracle | undefined;
   /** The option `restore`. It stays, as it would in a program. */
@@ -56,26 +92,36 @@ export class LedgerHost extends ReplicaHost {
   isEmptied = false;
   /** Its store may have entries that a recovery has dropped. */
   mayBeAhead = false;
-  /** Its program, while that is not the world's. */
-  code: LedgerCode | undefined;
-  /** Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands to replay. */
+  /** The program for its next start, and that of its latest process. */
+  code: LedgerCode = { version: 1 };
+  running = this.code;
+  /**
+   * Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands
+   * to replay.
+   */
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
   /** They stay, so that a replay of the old log would bring the old state back. */
   readonly drifts: Drift[] = [];
-  /** See {@link Ledger.drift}. */
-  drift = 0;
-  /** Those of METALRAFT_SKIP, for its next start. */
+  /** Its state, and the index at which its latest process found a durable store. */
+  view: View | undefined;
+  storedAt = 0;
+  /** The errors with which its processes have stopped, and the kinds of their notices. */
+  readonly told: string[] = [];
+  /** The values of METALRAFT_SKIP for its next start. */
   skipValues: readonly string[] = [];
-  /** Those of its latest process; undefined in a world without faulty handlers. */
+  /** The handlers of its latest process; undefined in a world without faulty handlers. */
   handlers: FaultyHandlers | undefined;
+  /** The bundles with which it has been started, by digest; undefined for those that it has deleted. */
+  readonly kept = new Map<string, LedgerCode | undefined>();
   /** No process starts before this time, in ms. */
   #downUntil = 0;
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
-  #file: LedgerFile = { index: 0, items: [] };
-  /** The bundles with which it has been started, by digest; undefined for those that it has deleted. */
-  readonly #kept = new Map<string, LedgerCode | undefined>();
-  #bundles: KeptBundles | undefined;
+  #file: LedgerFile = { ...emptyLedger(0), index: 0 };
+  #parts: Pick<ReplicaParts, "bundles" | "schemas"> = {};
+  #machine: Machine | undefined;
+  /** The release that its last error has asked for. */
+  #askedFor: LedgerCode | undefined;
 
   get oracle(): Oracle {
     return this.formerOracle ?? this.world.oracle;
@@ -99,67 +145,92 @@ export class LedgerHost extends ReplicaHost {
     if (Number.isFinite(ms)) void world.sleep(ms + RESTART_MS).then(() => this.boot());
   }
 
-  program({ isAlive }: MemberProcess): Program {
-    const { oracle, id, world } = this;
+  program({ isAlive, isRestart }: MemberProcess): Program {
+    const { id, oracle, world } = this;
     const { faults } = world.settings;
     if (faults.has("stall") || faults.has("bad-release")) this.handlers = new FaultyHandlers(world, this, isAlive);
-    this.volume.writesAtOnce = faults.has("bad-release");
-    const own = this.code ?? world.code;
-    const digest = digestOf(own);
-    if (digest !== undefined) this.#kept.set(digest, own);
+    this.volume.writesAtOnce = true;
+    if (!this.hasJoined) this.code = this.#askedFor ?? world.activeCode;
+    this.running = this.code;
+    this.isNew = !isRestart && this.listed === undefined;
+    const digest = digestOf(this.code);
+    world.log(`member ${id} starts with version ${this.code.version}${digest ? ` in bundle ${digest}` : ""}`);
+    if (digest !== undefined) this.kept.set(digest, this.code);
     const machines = new Map<string, Machine>();
-    for (const [each, code] of this.#kept) if (code !== undefined) machines.set(each, this.#machineOf(code, isAlive));
+    for (const [each, code] of this.kept) if (code !== undefined) machines.set(each, this.#machineOf(code, isAlive));
     const load = async (each: string) => machines.get(each) as Machine;
     const remove = (each: string) => {
-      if (isAlive()) this.#kept.set(each, undefined);
+      if (isAlive()) this.kept.set(each, undefined);
       world.probe("bundles deleted");
     };
-    this.#bundles = digest === undefined ? undefined : { digests: [...machines.keys()], load, remove };
+    this.#parts = { bundles: digest === undefined ? undefined : { digests: [...machines.keys()], load, remove } };
+    this.#machine = this.#machineOf(this.code, isAlive);
+    const see = (index: number, state: unknown) => {
+      const ledger = world.driver === undefined ? (state as Ledger) : readLedger(state);
+      this.view = { ...ledger, items: [...ledger.items], mail: [...ledger.mail], index };
+      return this.view;
+    };
     return {
-      machine: this.#machineOf(own, isAlive),
+      machine: this.#machine,
+      watcher: new Steps(world.aims, this),
       observer: {
-        replaced: (_, state) => {
-          if (isAlive()) this.drift = (state as Ledger).drift ?? 0;
+        replaced: (index, state) => {
+          try {
+            if (isAlive()) see(index, state);
+          } catch {
+            // At a start, a database may have no tables yet, or another bundle may be reopening it.
+          }
         },
         applied: (command, state) => {
           if (!isAlive()) return;
           if (this.isEmptied) world.violate("lost data", `member ${id} has lost its data, and takes part again`);
-          oracle.applied(id, command);
-          this.drift = (state as Ledger).drift ?? 0;
-          oracle.checkDrift(id, command.index, this.drift);
+          oracle.applied(this, command, see(command.index, state), this.replica?.version ?? 0);
         },
       },
     };
-  }
-
-  #machineOf(release: LedgerCode, isAlive: () => boolean): Machine {
-    const { id, world } = this;
-    const code = {
-      ...release,
-      hasTimer: world.settings.replicas.isApplication === true,
-      hasCallers: world.settings.replicas.hasCarelessCaller === true,
-      drifts: this.drifts,
-      isEdited: (index: number) => index === this.#editedIndex,
-      onSlowMigration: (runs: number) => {
-        if (!isAlive()) return;
-        if (runs > 2 && !code.isMigrationFlaky)
-          world.violate("migrations", `member ${id} repeats a rehearsal that it has passed`);
-        this.pause(world.queue.now + (2 + 2 * (id % 3)) * world.settings.capacity.electionTimeout * MICROSECONDS);
-      },
-    };
-    const machine = world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code);
-    const bundle = digestOf(code);
-    const bundled = bundle === undefined ? machine : { ...machine, bundle };
-    return this.handlers?.infect(bundled) ?? bundled;
   }
 
   /** Kills the process, and removes all files. */
   wipe(): void {
     this.end("kill");
-    this.#kept.clear();
+    this.kept.clear();
     for (const name of [...this.volume.names.keys()]) this.volume.changeName({ remove: name });
     this.volume.settle();
-    this.#file = { index: 0, items: [] };
+    this.#emptyStore();
+  }
+
+  #emptyStore(): void {
+    this.#file = { ...emptyLedger(0), index: 0 };
+    this.directory.empty();
+  }
+
+  #machineOf(code: LedgerCode, isAlive: () => boolean): Machine {
+    const { driver, settings, traits } = this.world;
+    let rehearsals = 0;
+    const onMigrated = ({ items }: Ledger) => {
+      const isActivation = this.replica?.version === code.version;
+      if (!isActivation) rehearsals++;
+      return isAlive() ? this.#migrate(code, { member: this.id, items, isActivation, rehearsals }) : undefined;
+    };
+    const isEdited = (index: number) => index === this.#editedIndex;
+    const program = { ...code, ...traits, drifts: this.drifts, isEdited, onMigrated };
+    const own = () =>
+      settings.replicas.isDurable ? durableLedger(program, this.#file, isAlive) : plainLedger(program);
+    const [machine, bundle] = [driver === undefined ? own() : sqliteLedger(program, driver), digestOf(code)];
+    const bundled = bundle === undefined ? machine : { ...machine, bundle };
+    return this.handlers?.infect(bundled) ?? bundled;
+  }
+
+  #migrate({ migration }: LedgerCode, run: Parameters<NonNullable<LedgerCode["migration"]>>[0]) {
+    const { world } = this;
+    const { fails = false, ms = 0 } = migration?.(run) ?? {};
+    const end = () => {
+      if (fails) throw new Error("the migration fails");
+    };
+    world.aims.mark(this, run.isActivation ? "the migration at its activation" : "the rehearsal of a migration");
+    if (ms > 0 && world.canWait) return new Promise<void>((resolve) => this.after(ms, resolve)).then(end);
+    if (ms > 0) this.pause(world.queue.now + ms * MICROSECONDS);
+    return end();
   }
 
   protected override launch(): void {
@@ -167,16 +238,17 @@ export class LedgerHost extends ReplicaHost {
   }
 
   protected override async prepare(process: Incarnation): Promise<void> {
+    const { driver, realWork } = this.world;
+    const parts = this.#parts;
+    if (driver !== undefined)
+      Object.assign(parts, { schemas: await realWork.track(schemasOf(this.#machine as Machine)) });
     if (this.tool === undefined) return;
     await this.tool(process);
     if (process.alive) this.tool = undefined;
   }
 
-  protected override configure(
-    { directory: _, join: __, ...parts }: ReplicaParts,
-    incarnation: Incarnation,
-  ): ReplicaParts {
-    const { address, backup, handlers, id, listed, world } = this;
+  protected override configure({ directory, join: _, ...parts }: ReplicaParts, incarnation: Incarnation): ReplicaParts {
+    const { address, backup, handlers, id, listed, replaces, world } = this;
     const journal = parts.outcomes?.journal;
     const index = Math.min(this.edit?.upTo ?? 0, journal?.last ?? 0);
     this.#editedIndex = journal?.slots(index, index).some(Boolean) ? index : 0;
@@ -184,47 +256,90 @@ export class LedgerHost extends ReplicaHost {
       const others = world.members.filter((host) => host !== this);
       return memberOf(others.find(({ up }) => up !== undefined) ?? others[0] ?? this);
     };
-    parts.events?.on("notice", ({ kind, message }) => {
-      if (handlers !== undefined && incarnation.alive) world.printed.push(message);
-      // The state of a peer would hide that.
-      const isDeleted = [...this.#kept].some(([digest, code]) => code === undefined && message.includes(digest));
-      if (kind === "state-needed" && isDeleted && incarnation.alive) world.violate("kept bundles", message);
-    });
+    const writeBackup: BackupWriter = async (_, position, pieces) => {
+      let bytes = 0;
+      for await (const piece of pieces) bytes += piece.length;
+      await world.aims.pass(this, "the backup before a resync");
+      return { ...position, bytes };
+    };
     return {
       ...parts,
-      bundles: this.#bundles,
+      ...this.#parts,
+      ...(world.driver && directory && { directory }),
       ...(handlers && { watchdog: handlers, stallTimeout: STALL_MS, skipValues: handlers.skipValues }),
-      ...(listed === undefined && { join: { address, contact } }),
+      ...(listed === undefined && { join: { address, contact }, replaces }),
       restore: backup && (() => backup),
+      writeBackup,
       core: world.core,
       members: listed ?? [{ id, address }],
       transport: new DiallingTransport(world, incarnation, address, parts.record, this.oracle),
+      wrapNodeOptions: (options) => {
+        this.storedAt = options.appliedIndex ?? 0;
+        // At a start, the member loads its own snapshot before it knows a leader.
+        const isOfLeader = () => incarnation.alive && this.replica?.leader !== 0;
+        const machine = options.machine as QueuedMachine;
+        before(machine, "restoring", () => isOfLeader() && this.noticed({ kind: LEADERS_SNAPSHOT, message: "" }));
+        return options;
+      },
     };
   }
 
+  protected override noticed({ kind, message }: ReplicaNotice): void {
+    const { id, world } = this;
+    if (kind !== "outbox-failed") world.log(`member ${id}, ${kind}: ${message}`);
+    this.told.push(kind);
+    if (this.state === "member") this.oracle.noticed(id, kind, message);
+    if (this.handlers !== undefined) world.printed.push(message);
+    // The state of a peer would hide that.
+    const isDeleted = [...this.kept].some(([digest, code]) => code === undefined && message.includes(digest));
+    if (kind === "state-needed" && isDeleted) world.violate("kept bundles", message);
+  }
+
   protected override isExpected(error: unknown): boolean {
+    const { oracle, world } = this;
+    const [{ cause }, message] = [error as Error, describeError(error)];
+    const expect = (probe: string) => {
+      world.probe(probe);
+      return true;
+    };
+    world.log(`member ${this.id} stops: ${message}`);
+    this.told.push(message);
+    if (message.includes("metalraft resync")) oracle.told.add("resync");
     if (this.mayBeAhead && error instanceof StoreAheadError) {
-      this.world.probe("stores ahead of their log refused");
       this.mayBeAhead = false;
-      this.#file = { index: 0, items: [] };
-      return true;
+      this.end("kill");
+      this.#emptyStore();
+      return expect("stores ahead of their log refused");
     }
-    if (this.edit?.mayReplay === true && (error as Error).cause instanceof ChangedOutcomeError) {
-      this.world.probe("edited replays stopped");
-      return true;
-    }
-    const { cause } = error as Error;
-    if (this.oracle.isSplit && (cause instanceof ChangedOutcomeError || cause instanceof StateNeededError)) {
-      this.world.probe("split members stopped");
-      return true;
-    }
+    const isChanged = cause instanceof ChangedOutcomeError;
+    if (this.edit?.mayReplay === true && isChanged) return expect("edited replays stopped");
+    const mayDiffer = oracle.state === "drifting" || oracle.state === "disputed";
+    if (mayDiffer && (isChanged || cause instanceof StateNeededError)) return expect("split members stopped");
+    if (message.includes("the migration fails")) return expect("members stopped by a migration");
     // With `restore` and a list that has changed since, it derives another identity.
     const isRefusal = error instanceof LostDataError || error instanceof ForeignMajorityError;
-    if (!this.isEmptied || !isRefusal) return super.isExpected(error);
-    this.world.probe("emptied replicas refused");
+    if (this.isEmptied && isRefusal) return expect("emptied replicas refused");
+    return this.#followJoinersError(message) || super.isExpected(error);
+  }
+
+  /** A member may join just after the entry that activates another release. Its error asks for that release. */
+  #followJoinersError(message: string): boolean {
+    const isAsked = (code: LedgerCode) => {
+      const digest = digestOf(code);
+      if (digest !== undefined) return !this.kept.has(digest) && message.includes(`${digest}, which this member lacks`);
+      return code.version > this.running.version && message.includes(`the cluster runs version ${code.version} `);
+    };
+    const releases = this.world.members.flatMap(({ kept, running }) => [running, ...kept.values()]);
+    this.#askedFor = this.listed === undefined ? releases.find((code) => code && isAsked(code)) : undefined;
+    if (this.#askedFor === undefined) return false;
+    this.oracle.meet("a member that joins during a roll-out lacks the active code");
+    this.code = this.#askedFor;
     return true;
   }
 }
+
+/** Stands among the kinds of a member's notices for a snapshot that it has received from the leader. */
+export const LEADERS_SNAPSHOT = "the leader's snapshot";
 
 export function memberOf({ address, id }: LedgerHost): Member {
   return { id, address };

@@ -1,41 +1,55 @@
-/** The world of replicas that campaigns run: the ledger, its clients, and an operator who does everything that the manual describes. */
+/** The world of replicas that campaigns run: the ledger, its clients, and an operator who follows the manual. */
 
+import { MemberRole } from "../../../host/core/abi.js";
 import type { CoreModule } from "../../../host/core/module.js";
-import { RaftError } from "../../../host/node/errors.js";
-import type { RunningReplica } from "../../../host/replica/replica.js";
-import type { Rng } from "../kernel/rng.js";
 import type { Script } from "../kernel/script.js";
 import type { WorldTotals } from "../kernel/world.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
-import { NoRealWork } from "../replicas/real-work.js";
+import { NoRealWork, RealWork } from "../replicas/real-work.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
+import { Aims } from "./aims.js";
+import { Application } from "./clients/application.js";
+import { Callers } from "./clients/callers.js";
 import { CarelessCaller } from "./clients/careless-caller.js";
 import { RemoteClient } from "./clients/remote-client.js";
-import { type Defect, PROCESS_ENDED } from "./faulty-handlers.js";
-import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
+import type { Defect } from "./faulty-handlers.js";
+import { type Goal, type LedgerContext, LedgerHost, memberOf } from "./host.js";
+import { digestOf, type LedgerCode } from "./machine.js";
 import { LedgerOperator } from "./operator.js";
 import { Oracle } from "./oracle.js";
 import type { LedgerSettings } from "./settings.js";
+import { findSqliteDriver } from "./sqlite-ledger.js";
 import { Standings } from "./standings.js";
 import type { DiallingTransport } from "./transport.js";
 
-/** ms after which a client turns to its next call. */
-const CALL_MS = 1000;
+/** The ms between two attempts of the last calls. */
+const RETRY_MS = 500;
+/** The lines of the story that a failure prints. */
+const STORY_LINES = 60;
 
 export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   declare readonly settings: LedgerContext["settings"];
   declare readonly hosts: LedgerHost[];
-  override readonly operator: LedgerOperator = new LedgerOperator(this);
-  override readonly realWork = new NoRealWork();
+  readonly driver = this.#findDriver();
+  readonly canWait: boolean;
+  override readonly realWork = this.driver === undefined ? new NoRealWork() : new RealWork();
+  readonly aims = new Aims(this, this.fork());
+  readonly callers = new Callers(this);
+  override readonly operator: LedgerOperator = new LedgerOperator(this, this.callers);
+  readonly goals = new Set<Goal>();
   readonly defects = new Set<Defect>();
   readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
-  oracle = new Oracle((rule, detail) => this.violate(rule, detail));
-  code: LedgerContext["code"] = { version: 1 };
+  readonly traits: LedgerContext["traits"];
+  oracle = new Oracle(this);
+  code: LedgerCode;
+  activeCode: LedgerCode;
   readonly #standings = new Standings(this);
-  #operations = 0;
-  #answered = 0;
+  readonly #application = new Application(this, this.fork());
+  readonly #story: string[] = [];
+  #items = 0;
   #term = 0;
+  #checkedAt = 0;
 
   constructor(
     settings: LedgerSettings,
@@ -47,109 +61,118 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       (process) => this.#programOf(process),
       script,
     );
-    if (settings.replicas.bundles === "founded") this.code = { version: 1, style: 1 };
-    for (const host of this.hosts) host.listed = this.hosts.map(memberOf);
+    const { bundles, hasCarelessCaller = false, isApplication, isDurable } = settings.replicas;
+    this.canWait = isDurable && this.driver === undefined;
+    this.code = { version: 1, style: bundles === "founded" ? 1 : undefined };
+    this.activeCode = this.code;
+    const timerMs = isApplication === true ? this.random.pick([1, 300, 3000]) : undefined;
+    this.traits = { hasCallers: hasCarelessCaller, hasDigest: this.random.oneIn(2), timerMs };
+    const listed = this.hosts.map(memberOf);
+    for (const host of this.hosts) Object.assign(host, { code: this.code, hasJoined: true, listed });
   }
 
   override get members(): readonly LedgerHost[] {
     return this.hosts.filter(({ state }) => state === "member");
   }
 
-  override begin(): void {
-    super.begin();
-    for (let client = 0; client < this.settings.clients; client++) this.spawn(this.#client(this.fork()));
-    if (this.settings.replicas.isApplication === true)
-      this.spawn(new RemoteClient(this, this.fork(), () => ++this.#operations).run(() => this.isServing));
-    if (this.settings.replicas.hasCarelessCaller === true)
-      this.spawn(new CarelessCaller(this, this.fork()).run(() => this.isServing));
+  override addHost(): LedgerHost {
+    return super.addHost() as LedgerHost;
   }
 
-  /** In the end, every member takes a command, and has everything that was acknowledged. */
+  nextItem(): number {
+    return ++this.#items;
+  }
+
+  log(text: string): void {
+    if (this.#story.push(`${this.milliseconds} ms: ${text}`) > STORY_LINES) this.#story.shift();
+  }
+
+  override begin(): void {
+    const { clients, replicas } = this.settings;
+    const isServing = () => this.isServing;
+    super.begin();
+    for (let client = 0; client < clients; client++) this.spawn(this.callers.run(this.fork(), isServing));
+    if (replicas.isApplication === true) this.spawn(new RemoteClient(this, this.fork()).run(isServing));
+    if (replicas.hasCarelessCaller === true) this.spawn(new CarelessCaller(this, this.fork()).run(isServing));
+  }
+
+  /** In the end, every member takes a command and has everything that was acknowledged, and all goals are reached. */
   override async finish(): Promise<number | undefined> {
-    const { operator } = this;
-    const recovery = await super.finish(() => operator.task && `the operator is not done with ${operator.task}`);
+    const recovery = await super.finish(() => this.operator.pending);
     if (recovery === undefined) return undefined;
-    const open = new Set(this.members);
     const examine = async (host: LedgerHost) => {
-      while (!(await this.#call(host, this.#append)) || !(await this.#call(host, this.#readAll)))
-        await this.sleep(CALL_MS);
-      open.delete(host);
+      const goal = () => `member ${host.id} serves no calls`;
+      this.goals.add(goal);
+      while ((await this.callers.append(host)) !== "ok" || (await this.callers.read(host)) !== "ok")
+        await this.sleep(RETRY_MS);
+      this.goals.delete(goal);
     };
-    for (const host of open) this.spawn(examine(host));
-    await super.finish(() => (open.size > 0 ? `member ${[...open][0]?.id} serves no calls` : undefined));
+    for (const host of this.members) this.spawn(examine(host));
+    await super.finish(() => this.#findOpenGoal());
     return recovery;
   }
 
   override totals(): WorldTotals {
-    return { ...super.totals(), operations: this.#operations, answered: this.#answered };
+    return { ...super.totals(), operations: this.callers.calls, answered: this.callers.answered };
   }
 
   protected override check(): void {
-    const term = this.leader()?.node.term ?? 0;
+    this.#application.check();
+    // Many events share a millisecond, and these checks are costly.
+    if (this.#checkedAt === this.milliseconds) return;
+    this.#checkedAt = this.milliseconds;
+    const leader = this.leader();
+    const term = leader?.node.term ?? 0;
     if (term > this.#term) this.elections++;
     this.#term = Math.max(this.#term, term);
+    const host = leader && this.hosts[leader.id - 1];
+    if (host?.state === "member" && leader?.isReady === true) {
+      const bundle = leader.operations.activeBundle;
+      const isOwn = digestOf(host.running) === undefined && leader.operations.isReleaseActive;
+      this.activeCode = host.kept.get(bundle ?? "") ?? (isOwn ? host.running : this.code);
+    }
     this.#standings.check();
+  }
+
+  protected override recentEvents(): readonly string[] {
+    return [...this.#story];
   }
 
   protected override createHost(id: number): LedgerHost {
     return new LedgerHost(this, id);
   }
 
+  #findDriver(): LedgerContext["driver"] {
+    if (this.settings.replicas.isSqlite !== true) return undefined;
+    const driver = findSqliteDriver();
+    this.probe(driver === undefined ? "runs of SQLite without a driver, on another store" : "runs of SQLite");
+    return driver;
+  }
+
+  #findOpenGoal(): string | undefined {
+    for (const goal of this.goals) if (goal() !== undefined) return goal();
+    const { members } = this;
+    const configured = this.leader()?.node.members() ?? [];
+    const roles = configured.map(({ id, roles }) => (roles === MemberRole.VOTER ? id : `${id} without a vote`)).sort();
+    const wanted = members.map(({ id }) => id).sort();
+    if (String(roles) !== String(wanted)) return `the members are ${roles}, and the operator has asked for ${wanted}`;
+    const unready = members.find(({ up }) => up?.isReady !== true || up.operations.seesDifference);
+    if (unready !== undefined) return `member ${unready.id} is not ready, or sees a difference`;
+    if (members.some(({ view }) => view?.dueAt !== 0)) return "the timer has not fired";
+    if (members.some(({ view }) => view?.mail.length !== 0)) return "the outbox has not sent all items";
+    return this.oracle.areEqual(members) ? undefined : "the members differ";
+  }
+
   #programOf(process: MemberProcess): Program {
     const host = this.hosts[process.id - 1] as LedgerHost;
-    const started = (replica: RunningReplica) => {
+    const started: Program["started"] = (replica, runtime) => {
+      host.hasJoined = true;
       this.#standings.watchEntries(host, replica, process.isAlive);
       this.#standings.watchHandOvers(host, replica);
+      this.#application.start(host, replica, runtime);
     };
     const program = { ...host.program(process), started };
     if (!this.settings.faults.has("skip")) return program;
-    const crash = () => process.isAlive() && host.end("kill");
-    return { ...program, machine: this.operator.fatalCommands.infect(program.machine, crash) };
+    return { ...program, machine: this.operator.fatalCommands.infect(program.machine, host, process.isAlive) };
   }
-
-  /** It also calls the members of an earlier cluster, which keep that cluster's promises. */
-  async #client(random: Rng): Promise<void> {
-    while (this.isServing) {
-      const hosts = this.hosts.filter(({ up }) => up !== undefined);
-      const host = hosts[random.below(Math.max(1, hosts.length))];
-      if (host !== undefined) await this.#call(host, random.oneIn(5) ? this.#readAll : this.#append);
-      await this.sleep(1 + random.below(2 * this.settings.thinking));
-    }
-  }
-
-  /** @returns whether the call has succeeded in time */
-  async #call(
-    { oracle, up }: LedgerHost,
-    call: (replica: RunningReplica, oracle: Oracle) => Promise<void>,
-  ): Promise<boolean> {
-    if (up === undefined) return false;
-    const outcome = await this.within(CALL_MS, () => call(up, oracle));
-    if (outcome.kind === "error" && !this.#isExpected(outcome.error as Error)) throw outcome.error;
-    if (outcome.kind === "ok") this.#answered++;
-    return outcome.kind === "ok";
-  }
-
-  #isExpected(error: Error): boolean {
-    const isOfDefect = [PROCESS_ENDED, "CommandSkippedError", "QuerySkippedError"].includes(error.name);
-    return error instanceof RaftError || (isOfDefect && this.settings.faults.has("bad-release"));
-  }
-
-  readonly #append = async ({ commands, id }: RunningReplica, oracle: Oracle) => {
-    const [item, least] = [++this.#operations, oracle.length + 1];
-    try {
-      oracle.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
-    } catch (error) {
-      if ((error as Error).name === "CommandSkippedError") oracle.denied.add(item);
-      throw error;
-    }
-    oracle.promised.add(item);
-  };
-
-  readonly #readAll = async ({ id, queries }: RunningReplica, oracle: Oracle) => {
-    this.#operations++;
-    const [promised, least] = [[...oracle.promised], oracle.length];
-    const items = (await queries["items"]?.()) as number[];
-    oracle.checkItems(id, items, promised);
-    oracle.saw(id, items.length, least);
-  };
 }

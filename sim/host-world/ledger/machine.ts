@@ -3,28 +3,35 @@
 import { concat } from "../../../host/machine/byte-stream.js";
 import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import { defineDurableMachine } from "../../../host/machine/durable.js";
-import type { CommandContext, Machine, QueryContext } from "../../../host/machine/machine.js";
+import type { CommandContext, Machine, MaybePromise, QueryContext } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 
-/** With a timer, the command `mark` is due whenever its item would make the length a multiple of this. */
-export const MARK_PERIOD = 5;
-
+/** The error of the timer's command `mark` if it runs before its time, or after it was cancelled. */
+export const NOT_DUE = "the timer is not due";
 /** The command and the query of the careless caller. */
 export const REFUSE = "refuse";
 const ANY_CALLER: InputSchema = { "~standard": { version: 1, vendor: "ledger", validate: (value) => ({ value }) } };
+/** The ms for which the outbox's command `failed` postpones an item. */
+const POSTPONED_MS = 200;
 
 export interface Ledger {
   items: number[];
+  /** The version whose shape the state has. Migrations add to it, so one that is repeated or left out shows. */
+  shape: number;
   /** The sum of the indexes at which a {@link Drift} was in effect. Clients never see it. */
-  drift?: number;
+  drift: number;
+  /** The time at which `mark` is due; 0 if it is not. */
+  dueAt: number;
+  /** The outbox's items, each with the time from which it is due. */
+  mail: { readonly id: number; readonly at: number }[];
 }
 
-/** Between these indexes, a member computes another state than the others (splits.ts). */
+/** Between these indexes, a member computes another state than the others. */
 export interface Drift {
   readonly first: number;
   readonly last: number;
-  /** It also gives each length as text. */
+  /** Whether its results also have another type. They keep their text, so only the members see the difference. */
   readonly changesOutcomes: boolean;
 }
 
@@ -33,41 +40,55 @@ export interface LedgerFile extends Ledger {
   index: number;
 }
 
+/** One run of a migration on one member. */
+export interface MigrationRun {
+  readonly member: number;
+  readonly items: readonly number[];
+  /** False for a rehearsal. */
+  readonly isActivation: boolean;
+  /** The number of rehearsals that this process has begun. */
+  readonly rehearsals: number;
+}
+
 /** One release of the ledger's program. */
 export interface LedgerCode {
   readonly version: number;
-  /** Its migration destroys the state, and then throws. */
-  readonly isMigrationBroken?: boolean;
-  /** The same in every second call of a process, so that it passes a rehearsal. */
-  readonly isMigrationFlaky?: boolean;
-  /** Its migration blocks the process, each member for another time. */
-  readonly isMigrationSlow?: boolean;
-  /** @param runs how often this process has begun a slow migration */
-  onSlowMigration?(runs: number): void;
+  /** Decides how many ms a run of its migration takes, and whether it throws after it has changed the state. */
+  readonly migration?: ((run: MigrationRun) => { readonly ms: number; readonly fails: boolean }) | undefined;
   readonly lacksPrevious?: boolean;
-  /** From this index on, its `previous` is not the code that was deployed: it gives each length as text. */
-  readonly previousWrongFrom?: number | undefined;
-  /** The same for its own commands. */
-  readonly wrongFrom?: number | undefined;
-  /** It has the command `added`, which does what `append` does. */
+  /** Set if its `previous` is not the code that was deployed. */
+  readonly previousDrift?: Drift | undefined;
+  /** Whether it has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
   /** Set for a bundle. Each length that it returns has this many leading zeros. */
-  readonly style?: number;
-  /** Set for a bundle with a faulty handler, which it tells from all others (bad-releases.ts). */
-  readonly defect?: number;
-  readonly hasTimer?: boolean;
-  readonly drifts?: readonly Drift[];
-  /** It declares `caller`, and has {@link REFUSE}. */
-  readonly hasCallers?: boolean;
+  readonly style?: number | undefined;
+  /** Set for a bundle with a faulty handler or migration, and tells that bundle from all others. */
+  readonly defect?: number | undefined;
+}
+
+/** A release as one process runs it. */
+export interface LedgerProgram extends LedgerCode {
+  /** The longest time until the timer is due, in ms. Without it, the ledger has neither a timer nor an outbox. */
+  readonly timerMs: number | undefined;
+  readonly hasDigest: boolean;
+  /** Whether it declares `caller`, and has {@link REFUSE}. */
+  readonly hasCallers: boolean;
+  readonly drifts: readonly Drift[];
   /** Whether the command at an index has another result than with other releases. */
-  isEdited?(index: number): boolean;
+  isEdited(index: number): boolean;
+  /** Called at the end of the migration. It may throw, and for a store of its own, it may return a promise. */
+  readonly onMigrated: ((ledger: Ledger) => MaybePromise<void>) | undefined;
+}
+
+export function emptyLedger(shape: number): Ledger {
+  return { items: [], shape, drift: 0, dueAt: 0, mail: [] };
 }
 
 /** The digest of a release; undefined if it is no bundle. */
-export function digestOf({ defect, hasAdded, isMigrationBroken, style, version }: LedgerCode): string | undefined {
+export function digestOf({ defect, hasAdded, style, version }: LedgerCode): string | undefined {
+  if (style === undefined) return undefined;
   // METALRAFT_SKIP expects the form of a real digest.
-  if (defect !== undefined) return defect.toString(16).padStart(16, "0");
-  return style === undefined ? undefined : `v${version}s${style}${hasAdded ? "a" : ""}${isMigrationBroken ? "b" : ""}.`;
+  return defect?.toString(16).padStart(16, "0") ?? `v${version}s${style}${hasAdded ? "a" : ""}.`;
 }
 
 /** Copies its input into an error, as applications do. */
@@ -77,76 +98,104 @@ function refuse(_: Ledger, input: { reason?: string; coupon?: string }, { caller
   });
 }
 
-/** Members send hashes of their commands' source texts. A bundler changes those texts, and would change the digest of a run with them. */
-function withoutSources<Commands extends object>(commands: Commands): Commands {
-  return Object.fromEntries(Object.entries(commands).map(([name, handler]) => [name, handler.bind(null)])) as Commands;
+/** The commands, the queries and the timer. */
+export function handlersOf(program: LedgerProgram) {
+  const { drifts, hasAdded, hasCallers, isEdited, style, timerMs } = program;
+  const push = (ledger: Ledger, item: number, index: number) => {
+    const length = ledger.items.push(item) * (isEdited(index) ? -1 : 1);
+    const drift = drifts.find(({ first, last }) => first <= index && index <= last);
+    if (drift !== undefined) ledger.drift += index;
+    const result = style ? `${"0".repeat(style)}${length}` : length;
+    return drift?.changesOutcomes ? [result] : result;
+  };
+  const append = (ledger: Ledger, item: number, { index, now, random }: CommandContext) => {
+    // An item may cancel, move or set the timer, and may need a letter.
+    const draw = timerMs === undefined ? 1 : random();
+    if (draw < 0.05) ledger.dueAt = 0;
+    else if (draw < (ledger.dueAt === 0 ? 0.3 : 0.1)) ledger.dueAt = now + Math.floor(random() * (timerMs ?? 0));
+    else if (draw < 0.5) ledger.mail.push({ id: item, at: now });
+    return push(ledger, item, index);
+  };
+  const mark = (ledger: Ledger, _: unknown, { index, now }: CommandContext) => {
+    if (ledger.dueAt === 0 || now < ledger.dueAt) throw new Error(NOT_DUE);
+    ledger.dueAt = 0;
+    return push(ledger, -1 - ledger.items.length, index);
+  };
+  const sent = (ledger: Ledger, { id }: { id: number }) => {
+    ledger.mail = ledger.mail.filter((each) => each.id !== id);
+  };
+  const failed = (ledger: Ledger, { id }: { id: number }, { now }: CommandContext) => {
+    ledger.mail = ledger.mail.map((each) => (each.id === id ? { id, at: now + POSTPONED_MS } : each));
+  };
+  const pending = ({ mail }: Ledger, { limit, now }: { limit: number; now: number }) =>
+    mail.filter(({ at }) => at <= now).slice(0, limit);
+  const careless = hasCallers && { [REFUSE]: refuse };
+  return {
+    commands: { append, ...careless, ...(timerMs && { mark, sent, failed }), ...(hasAdded && { added: append }) },
+    queries: { items: ({ items }: Ledger, parity?: number) => withParity(items, parity), ...careless, pending },
+    due: timerMs ? { mark: ({ dueAt }: Ledger) => dueAt || undefined } : {},
+  };
 }
 
-/** @param define makes the machine of an earlier version */
-function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
-  const { hasAdded, hasCallers, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } =
-    code;
-  const append = (ledger: Ledger, item: number, { index }: CommandContext) => {
-    const length = ledger.items.push(item) * (isEdited?.(index) ? -1 : 1);
-    const drift = code.drifts?.find(({ first, last }) => first <= index && index <= last);
-    if (drift !== undefined) ledger.drift = (ledger.drift ?? 0) + index;
-    const isWrong = drift?.changesOutcomes || index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY);
-    if (!code.style) return isWrong ? `${length}` : length;
-    // A wrong result has another type and the same text, so only the members see the difference.
-    const text = `${"0".repeat(code.style)}${length}`;
-    return isWrong ? [text] : text;
-  };
-  const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
-    append(ledger, -1 - ledger.items.length, context);
-  const due = { mark: ({ items }: Ledger) => ((items.length + 1) % MARK_PERIOD === 0 ? items.length : undefined) };
-  let migrations = 0;
-  const migrate = (old: unknown) => {
-    migrations++;
-    if (code.isMigrationSlow) code.onSlowMigration?.(migrations);
-    const fails = isMigrationBroken || (isMigrationFlaky && migrations % 2 === 0);
-    if (!fails) return old as Ledger;
-    (old as Ledger).items.length = 0;
-    throw new Error("the migration is broken");
+/** The even or the odd items, or without a parity all of them. */
+export function withParity(items: readonly number[], parity: number | undefined): number[] {
+  return items.filter((item) => parity === undefined || Math.abs(item) % 2 === parity);
+}
+
+/**
+ * The fields of the machine's definition that do not depend on its store.
+ * @param define makes the machine of an earlier version
+ */
+export function baseOf(program: LedgerProgram, define: (program: LedgerProgram) => Machine) {
+  const { drifts, hasCallers, lacksPrevious, previousDrift, version } = program;
+  const earlier = { ...program, version: version - 1, onMigrated: undefined, previousDrift: undefined };
+  const tags = {
+    append: (item: number) => [`${item % 2}`],
+    items: (parity?: number) => (parity === undefined ? ["0", "1"] : [`${parity}`]),
   };
   return {
     name: "ledger",
-    version,
-    ...(version > 1 && { migrate }),
+    tags,
     ...(version > 1 &&
-      !lacksPrevious && {
-        previous: define({
-          ...code,
-          version: version - 1,
-          isMigrationBroken: false,
-          isMigrationFlaky: false,
-          isMigrationSlow: false,
-          wrongFrom: code.previousWrongFrom,
-          previousWrongFrom: undefined,
-        }),
-      }),
-    ...(hasTimer && { due }),
+      !lacksPrevious && { previous: define({ ...earlier, drifts: previousDrift ? [previousDrift] : drifts }) }),
     ...(hasCallers && { caller: ANY_CALLER }),
-    commands: withoutSources({
-      append,
-      ...(hasCallers && { [REFUSE]: refuse }),
-      ...(hasTimer && { mark }),
-      ...(hasAdded && { added: append }),
-    }),
-    queries: { items: ({ items }: Ledger) => items, ...(hasCallers && { [REFUSE]: refuse }) },
   };
 }
 
-export function plainLedger(code: LedgerCode): Machine {
-  return defineMachine({ ...definitionOf(code, plainLedger), initial: (): Ledger => ({ items: [] }) }) as Machine;
+/**
+ * Members send hashes of their commands' source texts. A bundler changes those texts, and would change the digest of a
+ * run with them.
+ */
+export function withoutSources<Commands extends object>(commands: Commands): Commands {
+  return Object.fromEntries(Object.entries(commands).map(([name, handler]) => [name, handler.bind(null)])) as Commands;
+}
+
+function definitionOf(program: LedgerProgram, define: (program: LedgerProgram) => Machine) {
+  const { onMigrated, version } = program;
+  const { commands, due, queries } = handlersOf(program);
+  const migrate = (old: unknown, from: number) => {
+    const ledger = old as Ledger;
+    ledger.shape += version - from;
+    return (onMigrated?.(ledger)?.then(() => ledger) ?? ledger) as Ledger;
+  };
+  const handlers = { commands: withoutSources(commands), queries, due };
+  return { ...baseOf(program, define), version, ...(version > 1 && { migrate }), ...handlers };
+}
+
+export function plainLedger(program: LedgerProgram): Machine {
+  const initial = () => emptyLedger(program.version);
+  return defineMachine({ ...definitionOf(program, plainLedger), initial }) as Machine;
 }
 
 /** @param isAlive whether the process can still write the file */
-export function durableLedger(code: LedgerCode, file: LedgerFile, isAlive: () => boolean): Machine {
-  const save = ({ drift, index, items }: LedgerFile) =>
-    isAlive() && Object.assign(file, { drift, index, items: [...items] });
+export function durableLedger(program: LedgerProgram, file: LedgerFile, isAlive: () => boolean): Machine {
+  const copyOf = (store: LedgerFile) => ({ ...store, items: [...store.items], mail: [...store.mail] });
+  const save = (store: LedgerFile) => isAlive() && Object.assign(file, copyOf(store));
   return defineDurableMachine({
-    ...definitionOf(code, (earlier) => durableLedger(earlier, file, isAlive)),
-    open: (): LedgerFile => structuredClone(file),
+    ...definitionOf(program, (earlier) => durableLedger(earlier, file, isAlive)),
+    ...(program.hasDigest && { digest: (store: LedgerFile) => ({ ...copyOf(store), index: 0 }) }),
+    open: () => copyOf(file),
+    initial: (store: LedgerFile) => Object.assign(store, emptyLedger(program.version)),
     appliedIndex: ({ index }: LedgerFile) => index,
     async transaction(store: LedgerFile, index, apply) {
       await apply();
@@ -157,7 +206,7 @@ export function durableLedger(code: LedgerCode, file: LedgerFile, isAlive: () =>
     async restore(store: LedgerFile, snapshot) {
       const pieces: Uint8Array[] = [];
       for await (const piece of snapshot) pieces.push(piece);
-      save(Object.assign(store, { drift: undefined }, decodeData(concat(pieces))));
+      save(Object.assign(store, decodeData(concat(pieces))));
     },
   }) as Machine;
 }

@@ -1,170 +1,164 @@
-/** The operator of the ledger. Besides the routine of any cluster of replicas, it has tasks that begin and end with a settled cluster. */
+/**
+ * The operator of the ledger. It runs several tasks at once, unless they have a subject in common. Members come and go
+ * beside any task that leaves their addresses alone.
+ */
 
 import { isFinal } from "../../../host/transport/cluster-identity.js";
-import { DIRECTORY } from "../disk/directory.js";
-import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
-import { Mount } from "../disk/mount.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
-import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
-import { plainLedger } from "./machine.js";
-import { slowDown, stallLeaders } from "./standings.js";
+import type { Callers } from "./clients/callers.js";
+import type { LedgerContext, LedgerHost } from "./host.js";
 import { BadRelease } from "./tasks/bad-releases.js";
-import { BundleDeployments } from "./tasks/bundle-deployments.js";
-import { Deployments } from "./tasks/deployments.js";
-import { Disasters, takeBackup } from "./tasks/disasters.js";
+import { deployBundles } from "./tasks/bundle-deployments.js";
+import { deployAny, tryWrongPrevious } from "./tasks/deployments.js";
+import { Disasters } from "./tasks/disasters.js";
+import { CHANGES, Members } from "./tasks/members.js";
+import { migrate } from "./tasks/migrations.js";
+import { emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
 import { FatalCommands } from "./tasks/skips.js";
-import { Split } from "./tasks/splits.js";
+import { split } from "./tasks/splits.js";
+import { slowDown, stallLeaders } from "./tasks/stalls.js";
+import { Task } from "./tasks/task.js";
 
-/** ms between two looks. */
-const POLL_MS = 100;
-/** ms for which a member runs that does not belong to the cluster. */
-const VISIT_MS = 2000;
-const YEAR_MS = 365 * 86_400_000;
+/** "aims" is the subject of every task that is repeated with disturbances. */
+const SUBJECTS = ["program", "state", "handlers", "clock", "members", "addresses", "aims"] as const;
+type Subject = (typeof SUBJECTS)[number];
 
 export class LedgerOperator extends ReplicaOperator {
-  /** The task in progress. */
-  task: string | undefined;
-  readonly fatalCommands: FatalCommands;
-  #moves = 0;
+  readonly fatalCommands = new FatalCommands();
+  readonly #members = new Members();
+  readonly #tasks = new Map<Task, readonly Subject[]>();
+  /** Whether the present cluster has been settled once. */
+  #isFounded = false;
 
-  constructor(protected override readonly world: LedgerContext) {
+  constructor(
+    protected override readonly world: LedgerContext,
+    private readonly callers: Callers,
+  ) {
     super(world);
-    this.fatalCommands = new FatalCommands(world);
   }
 
   override get isBusy(): boolean {
-    return this.task !== undefined || super.isBusy;
+    return this.#tasks.size > 0;
   }
 
-  /** A member returns with an empty volume and its old settings, and is then replaced. */
+  /** Says which tasks have not ended; undefined if all have. */
+  get pending(): string | undefined {
+    const tasks = [...this.#tasks.keys()].map(({ name, waitsFor }) => `${name} waits for ${waitsFor}`);
+    return tasks.length === 0 ? undefined : tasks.join(", and ");
+  }
+
+  watchMembers(): () => boolean {
+    return this.#members.watch();
+  }
+
+  /** At times, all members restart first. A new member then needs a copy of the state. */
+  override replaceAny(): void {
+    if (this.#isTaken("addresses")) return;
+    this.#run("a change of the members", ["members"], async (task) => {
+      const [change, restarts] = [task.random.pick(CHANGES), task.random.oneIn(2)];
+      for (const host of restarts ? task.joined : []) await task.roll(host.code, [host]);
+      await this.#members.change(task, change, task.pickMember());
+    });
+  }
+
+  override replace(host: LedgerHost): void {
+    this.#start("a replacement", [], (task) => this.#members.change(task, "lost member", host));
+  }
+
+  changeMembers(change: string, host: LedgerHost): boolean {
+    if (this.#isTaken("addresses")) return false;
+    this.#start("a change of the members", [], (task) => this.#members.change(task, change, host));
+    return true;
+  }
+
   loseLog(): void {
-    const { world } = this;
-    this.#run("an emptied member", async (random) => {
-      const host = this.#pick(random);
-      // A member that lists only itself has nobody to ask.
-      if (world.members.length < 3 || host.listed?.length === 1) return;
-      world.faults.count("log-loss", () => `member ${host.id} returns with an empty volume`);
-      host.wipe();
-      host.isEmptied = true;
-      await world.sleep(VISIT_MS);
-      host.retire();
-      host.isLost = true;
-      this.replace(host);
+    this.#run("an emptied member", ["members", "addresses"], async (task) => {
+      const host = await emptyVolume(task);
+      if (host !== undefined) await this.#members.change(task, "lost member", host);
     });
   }
 
   override async meetDisaster(): Promise<void> {
-    this.#run("a disaster", (random) => {
-      const disasters = new Disasters(this.world, random, () => this.#settled());
-      return random.oneIn(3) ? disasters.restore(this.#pick(random)) : disasters.recover(this.#pick(random));
+    this.#run("a disaster", SUBJECTS, (task) => {
+      const disasters = new Disasters(task, () => this.#settled(task));
+      return task.random.oneIn(3) ? disasters.restore(task.pickMember()) : disasters.recover(task.pickMember());
     });
   }
 
-  /** One member, or all, restart at new addresses. Only their own settings change. */
   move(): void {
-    const { world } = this;
-    this.#run("a move", async (random) => {
-      const hosts = random.oneIn(2) ? world.members : [this.#pick(random)];
-      world.faults.count("move", () => `members ${hosts.map(({ id }) => id).join(", ")} get new addresses`);
-      for (const host of hosts) host.address = `moved:${++this.#moves}`;
-      for (const host of hosts) {
-        // The new list names all that move. Nothing else would lead a founder to the members that joined.
-        const ids = host.listed && [...new Set([...host.listed, ...hosts].map(({ id }) => id))];
-        host.listed = ids?.map((id) => memberOf(world.hosts[id - 1] as LedgerHost));
-        host.end("kill");
-      }
-      world.probe(hosts.length > 1 ? "clusters of replicas moved" : "replicas moved");
-    });
+    this.#run("a move", ["members", "addresses"], move);
   }
 
-  /** A member is stopped, and other programs get its directory and its backup. */
   mixUp(): void {
-    const { world } = this;
-    this.#run("a mix-up", async (random) => {
-      const host = this.#pick(random);
-      const taken = await world.within(VISIT_MS, async () => takeBackup(host));
-      const [ledger, { isDurable }] = [plainLedger(world.code), world.settings.replicas];
-      const owners = [
-        undefined,
-        { machine: OTHER_MACHINE.name, isDurable },
-        { machine: ledger.name, isDurable: !isDurable },
-      ];
-      world.faults.count("mix-up", () => `other programs get the directory and a backup of member ${host.id}`);
-      host.end("kill");
-      host.tool = async (incarnation) => {
-        const mixUps = new MixUps(world, host.volume, { incarnation, fileSystem: new Mount(host.volume, incarnation) });
-        await mixUps.startReplica(DIRECTORY, OTHER_MACHINE, host.id);
-        await mixUps.startReplica(DIRECTORY, ledger, OTHER_ID);
-        await mixUps.recoverAsAnother(DIRECTORY);
-        if (taken.kind === "ok" && taken.value !== undefined)
-          await mixUps.restore(taken.value.info, taken.value.pieces(), owners);
-      };
-    });
+    this.#run("a mix-up", SUBJECTS, mixUp);
   }
 
   deploy(): void {
-    const { world } = this;
-    this.#run("a deployment", (random) =>
-      world.settings.replicas.bundles === undefined
-        ? new Deployments(world, random).runAny(this.#pick(random))
-        : new BundleDeployments(world, random).runAny(),
-    );
+    const { random, settings } = this.world;
+    if (settings.replicas.bundles !== undefined) this.#run("a deployment", ["program"], deployBundles);
+    else if (random.oneIn(4)) this.#run("a wrong previous", ["program", "state"], tryWrongPrevious);
+    else this.#run("a deployment", ["program"], deployAny);
+  }
+
+  migrate(): void {
+    this.#run("a migration", ["program"], migrate);
   }
 
   deployBadRelease(): void {
     if (this.world.code.style !== undefined)
-      this.#run("a bad release", (random) => new BadRelease(this.world, random).run());
+      this.#run("a bad release", ["program", "state", "handlers"], (task) => new BadRelease(task).run());
   }
 
-  /** The handlers of a machine in memory cannot wait. */
   stall(): void {
-    if (this.world.settings.replicas.isDurable)
-      this.#run("a slow member", (random) => (random.oneIn(3) ? stallLeaders : slowDown)(this.world, random));
+    if (this.world.canWait)
+      this.#run("a slow member", ["handlers"], (task) => (task.random.oneIn(3) ? stallLeaders : slowDown)(task));
   }
 
   skip(): void {
-    this.#run("a skip", (random) => this.fatalCommands.run(this.#pick(random), random));
+    this.#run("a skip", ["state"], (task) => this.fatalCommands.run(task));
   }
 
   split(): void {
-    this.#run("a split", (random) => new Split(this.world, random).run());
+    this.#run("a split", ["state"], split);
   }
 
-  /** The clock of one member is a year ahead for a while. */
   stepClock(): void {
-    const { world } = this;
-    this.#run("a wrong clock", async (random) => {
-      const host = this.#pick(random);
-      if (world.members.length < 2) return;
-      world.faults.count("clock", () => `the clock of member ${host.id} is a year ahead`);
-      host.skew = YEAR_MS;
-      await world.sleep(VISIT_MS);
-      host.skew = 0;
-      await world.sleep(VISIT_MS);
+    this.#run("a wrong clock", ["clock"], stepClock);
+  }
+
+  #isTaken(subject: Subject): boolean {
+    return [...this.#tasks.values()].some((subjects) => subjects.includes(subject));
+  }
+
+  /** A task that changes addresses needs a settled cluster. The others begin at once, whatever goes on. */
+  #run(name: string, own: readonly Subject[], work: (task: Task) => Promise<void>): void {
+    const { aims, random, settings } = this.world;
+    const isAimed = settings.replicas.isAimed === true && !this.#isTaken("aims");
+    const subjects = isAimed ? [...own, "aims" as const] : own;
+    if (subjects.some((subject) => this.#isTaken(subject))) return;
+    const seed = random.next();
+    this.#start(name, subjects, async (task) => {
+      const run = async () => {
+        if (!this.#isFounded || subjects.includes("addresses")) await this.#settled(task);
+        if (this.#tasks.size > 1) this.world.probe("tasks that overlap");
+        task.random = new Rng(seed);
+        await work(task);
+        await this.#settled(task);
+      };
+      await (isAimed ? aims.repeat(run) : run());
     });
   }
 
-  #run(task: string, work: (random: Rng) => Promise<void>): void {
-    if (this.isBusy) return;
-    this.task = task;
-    const random = new Rng(this.world.random.next());
-    const run = async () => {
-      await this.#settled();
-      await work(random);
-      await this.#settled();
-      this.task = undefined;
-    };
-    this.world.spawn(run());
-  }
-
-  #pick(random: Rng): LedgerHost {
-    const { members } = this.world;
-    return members[random.below(members.length)] as LedgerHost;
+  #start(name: string, subjects: readonly Subject[], work: (task: Task) => Promise<void>): void {
+    const { callers, world } = this;
+    const task = new Task(name, world, callers, new Rng(world.random.next()));
+    this.#tasks.set(task, subjects);
+    world.spawn(work(task).then(() => this.#tasks.delete(task)));
   }
 
   /** All members are ready, and know the cluster's identity and each other's addresses and storage ids. */
-  async #settled(): Promise<void> {
+  async #settled(task: Task): Promise<void> {
     const { world } = this;
     const isSettled = ({ up }: LedgerHost) => {
       if (up?.isReady !== true || up.node.status.changePending || up.members.length !== world.members.length)
@@ -174,6 +168,8 @@ export class LedgerOperator extends ReplicaOperator {
         facts.storages[id] !== undefined && up.members.some((member) => member.address === address);
       return isFinal(identity) && world.members.every(isKnown);
     };
-    while (super.isBusy || !world.members.every(isSettled)) await world.sleep(POLL_MS);
+    const what = "all members to be ready, and to know each other";
+    await task.until(what, () => !this.#members.isChanging && world.members.every(isSettled));
+    this.#isFounded = true;
   }
 }

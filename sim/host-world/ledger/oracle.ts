@@ -1,84 +1,280 @@
-/** The promises of one cluster. A recovery or a restore founds another cluster, with an oracle of its own. */
+/**
+ * The promises of one cluster, which hold however the operator's tasks overlap. The oracle sees each command that a
+ * member runs and all that a caller is told, and never asks the members' own comparison.
+ *
+ *   state      the members                                            next
+ *   equal      have the same version and state at the same index      drifting, exposed
+ *   drifting   may differ in `Ledger.drift`, as a task has arranged   equal, after a resync or a healing
+ *   exposed    may come to differ in a skip, as the manual warns      disputed, equal
+ *   disputed   differ in a skip, so callers may be told anything      equal, after a resync
+ *
+ * A recovery or a restore founds another cluster, with an oracle of its own.
+ */
 
+import { invariant } from "../../../host/base/invariant.js";
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
-import { MARK_PERIOD } from "./machine.js";
+import type { World } from "../kernel/world.js";
+import { type Ledger, NOT_DUE, withParity } from "./machine.js";
 
 /** A run is much shorter. */
 const DAY_MS = 86_400_000;
+/** The notices which say that members differ. */
+const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
+
+/** The documented limits that a run may meet. A campaign counts them among its rare paths. */
+export type Limit =
+  | "members without a digest differ unnoticed"
+  | "a source or a joiner gets the leader's state during a resync"
+  | "a member forgets a command that the others have skipped"
+  | "a resync gives effect to calls that were reported as skipped"
+  | "a member leaves before it has reported its migration"
+  | "a member that joins during a roll-out lacks the active code"
+  | "a failure of the disk takes the outcome of a keyed command";
+
+/** A member's state after an entry. */
+export interface View extends Ledger {
+  readonly index: number;
+}
+
+export interface OracleMember {
+  readonly id: number;
+  readonly state: string;
+  readonly view: View | undefined;
+  readonly up: { readonly operations: { readonly appliedIndex: number } } | undefined;
+}
+
+/** The knowledge of a caller at the beginning of its call. */
+export interface Call {
+  readonly era: number;
+  /** The least length of the ledger that the call may see. */
+  readonly length: number;
+  /** The items that a read must have. */
+  readonly promised: readonly number[];
+}
+
+interface Command {
+  readonly text: string;
+  readonly state: string;
+  readonly isSkipped: boolean;
+  /** The item of a client's command. */
+  readonly item: number | undefined;
+  /** The active version on each member that has run it. */
+  readonly versions: Map<OracleMember, number>;
+}
 
 export class Oracle {
-  /** The greatest length of the ledger that a client has seen. */
-  length = 0;
-  /** The items that must be in the ledger. */
-  readonly promised: Set<number>;
-  /** The items whose commands failed definitely. */
-  readonly denied = new Set<number>();
+  /** The items that must be in the ledger, each with the member that has acknowledged it; 0 if that is unknown. */
+  readonly promised = new Map<number, number>();
   /** The items of the entries that a recovery has dropped. Only another entry may bring one back. */
   readonly dropped = new Set<number>();
+  /** The kinds of the notices since the operator has last cleared this, and "resync" if any message has advised one. */
+  readonly told = new Set<string>();
   /** After a dropped entry, the commands up to this index meet another state than that in which they were due. */
   rewrittenUpTo = 0;
   /** The highest index at which a member has run a command. */
   lastIndex = 0;
-  /** Whether members may differ, and what all must have after an index otherwise (splits.ts). */
-  isSplit = false;
-  agreedDrift: { readonly value: number; readonly since: number } | undefined;
-  #firstTime: number | undefined;
-  readonly #commands = new Map<number, { readonly item: number | undefined; readonly text: string }>();
+  #state: "equal" | "drifting" | "exposed" | "disputed" = "equal";
+  /** It rises when a dispute begins or ends. A call that spans this moment proves nothing. */
+  #era = 0;
+  /** The greatest length of the ledger that a caller has seen. */
+  #length = 0;
+  /** Members have differed up to these indexes: in their drift, and in everything. */
+  #driftedUpTo = 0;
+  #disputedUpTo = 0;
+  #drift: number | undefined;
+  #times: { readonly first: number; readonly last: number } | undefined;
+  readonly #commands = new Map<number, Command>();
+  /** By item, the result of its command. */
+  readonly #results = new Map<number, number>();
+  /** The items whose commands have failed definitely. */
+  readonly #denied = new Set<number>();
 
   /** @param inherited the items that the cluster must begin with */
   constructor(
-    private readonly violate: (rule: string, detail: string) => void,
+    private readonly world: Pick<World, "probe" | "violate">,
     inherited: Iterable<number> = [],
   ) {
-    this.promised = new Set(inherited);
+    for (const item of inherited) this.promised.set(item, 0);
   }
 
-  /** Every member and every replay must have the same command and outcome at an index. */
-  applied(member: number, { caller, context, index, input, name, outcome }: AppliedCommand): void {
+  get state() {
+    return this.#state;
+  }
+
+  /** Whether a notice or an error has said that members differ. */
+  get isNamed(): boolean {
+    return ["resync", ...ALARMS].some((kind) => this.told.has(kind));
+  }
+
+  /** A task gives the members a cause to differ. */
+  allow(state: "drifting" | "exposed"): void {
+    invariant(this.#state === "equal", "one task at a time lets members differ");
+    this.#state = state;
+    this.told.clear();
+  }
+
+  /**
+   * The members agree again.
+   * @param view their state; undefined if they have not differed after all
+   * @param mayDrop whether the operator has given up the acknowledged commands that the state lacks
+   */
+  settle(view?: View, mayDrop = false): void {
+    const { drift = this.#drift, items = [] } = view ?? {};
+    if (this.#state === "disputed") {
+      const present = new Set(items);
+      for (const item of this.promised.keys()) if (mayDrop && !present.has(item)) this.promised.delete(item);
+      if (items.filter((item) => this.#denied.delete(item)).length > 0)
+        this.meet("a resync gives effect to calls that were reported as skipped");
+      this.#results.clear();
+      for (const [at, item] of items.entries()) this.#results.set(item, at + 1);
+      this.#length = items.length;
+      this.#disputedUpTo = this.lastIndex;
+      this.#era++;
+    }
+    this.#drift = drift;
+    this.#driftedUpTo = this.lastIndex;
+    this.#state = "equal";
+  }
+
+  meet(limit: Limit): void {
+    this.world.probe(`limit: ${limit}`);
+  }
+
+  /** Whether members have the same state; undefined unless all of them are up, and at the same index. */
+  areEqual(members: readonly OracleMember[]): boolean | undefined {
+    const index = members[0]?.up?.operations.appliedIndex ?? -1;
+    const isThere = ({ up, view }: OracleMember) =>
+      up?.operations.appliedIndex === index && view && view.index <= index;
+    if (!members.every(isThere)) return undefined;
+    return new Set(members.map(({ view }) => view && `${summaryOf(view)} ${view.drift}`)).size === 1;
+  }
+
+  noticed(member: number, kind: string, message: string): void {
+    this.told.add(kind).add(message.includes('run "metalraft resync') ? "resync" : kind);
+    // A late message may repeat an alarm that has ended.
+    if (this.#state === "equal" && this.#driftedUpTo === 0 && ALARMS.includes(kind))
+      this.world.violate("false alarms", `member ${member} reports ${kind}: ${message}`);
+  }
+
+  /**
+   * Every member and every replay must have the same command, outcome, state and version at an index.
+   * @param version the member's active version
+   */
+  applied(member: OracleMember, command: AppliedCommand, view: View, version: number): void {
+    const { caller, context, index, input, name, outcome } = command;
     const { now } = context();
-    this.#firstTime ??= now;
-    this.lastIndex = Math.max(this.lastIndex, index);
-    if (now > this.#firstTime + DAY_MS)
-      this.violate("time", `index ${index} has the time of a clock that is far ahead`);
-    const text = `${name}(${JSON.stringify(input)}) by ${caller} = ${"result" in outcome ? outcome.result : outcome.error}`;
-    const first = this.#commands.get(index)?.text ?? text;
-    if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
-    this.dropped.delete(input as number);
-    const length = "result" in outcome ? Number(outcome.result) : 0;
-    if (name === "mark" && index > this.rewrittenUpTo && length % MARK_PERIOD !== 0)
-      this.violate("timers", `the command at index ${index} was not due`);
-    this.#commands.set(index, { item: name === "mark" || "error" in outcome ? undefined : (input as number), text });
+    const error = "error" in outcome ? (outcome.error as Error) : undefined;
+    const item = name === "append" || name === "added" ? (input as number) : undefined;
+    const result = "result" in outcome ? outcome.result : undefined;
+    const text = `${name}(${JSON.stringify(input)}) by ${caller} at ${now} = ${error ?? result}`;
+    const own = { text, state: summaryOf(view), isSkipped: error?.name === "CommandSkippedError", item };
+    const first = this.#commands.get(index) ?? { ...own, versions: new Map() };
+    const violate = (rule: string, detail: string) =>
+      this.world.violate(rule, `at index ${index}, member ${member.id} ${detail}`);
+    this.#commands.set(index, first);
+    this.#checkTime(index, now);
+    this.#checkVersion(member, first, version, violate);
+    if (view.shape !== command.version) violate("migrations", `runs version ${command.version} on shape ${view.shape}`);
+    if (this.#state === "exposed" && first.isSkipped !== own.isSkipped) {
+      this.#state = "disputed";
+      this.#era++;
+    }
+    if (this.#state === "disputed" || index <= this.#disputedUpTo) return;
+    if (first.text !== text) violate("history", `has ${text}, and it was ${first.text}`);
+    if (first.state !== own.state) violate("equal or named", `has ${own.state}, and it was ${first.state}`);
+    if (this.#state !== "drifting" && index > this.#driftedUpTo) {
+      this.#drift ??= view.drift;
+      if (view.drift !== this.#drift) violate("equal or named", "has a state from other code, or from before a resync");
+    }
+    if (error?.message === NOT_DUE && index > this.rewrittenUpTo) violate("timers", "runs a timer that is not due");
+    if (item === undefined) return;
+    this.dropped.delete(item);
+    if (error !== undefined) return;
+    if (this.#denied.has(item)) violate("definite errors", `runs item ${item}, whose command has failed definitely`);
+    if (view.items.indexOf(item) < view.items.length - 1) violate("exactly once", `runs item ${item} a second time`);
+    this.#results.set(item, Number(result));
   }
 
-  checkDrift(member: number, index: number, drift: number): void {
-    const { since = index, value } = this.agreedDrift ?? {};
-    if (index > since && drift !== value)
-      this.violate("resync", `at index ${index}, member ${member} has a state from before the resync`);
+  /** Whether a member's present state has the effect of the command at an index, which others have skipped. */
+  hasFinished({ view }: OracleMember, index: number): boolean {
+    return view?.items.includes(this.#commands.get(index)?.item ?? 0) === true;
   }
 
-  /** @param least the length that the call had to see, by the calls that ended before it */
-  saw(member: number, length: number, least: number): void {
-    if (length < least)
-      this.violate("linearizability", `member ${member} reports ${length} items, and not ${least} or more`);
-    this.length = Math.max(this.length, length);
-  }
-
-  /** The items of the clients' commands at some indexes. */
+  /** The items of the clients' commands that have taken effect at some indexes. */
   itemsAt(isWanted: (index: number) => boolean): number[] {
-    return [...this.#commands].flatMap(([index, { item }]) => (item !== undefined && isWanted(index) ? [item] : []));
+    const items = [...this.#commands].flatMap(([index, { item }]) => (isWanted(index) ? (item ?? []) : []));
+    return items.filter((item) => this.#results.has(item));
   }
 
-  /** @param promised as of the beginning of the read */
-  checkItems(member: number, items: readonly number[], promised: readonly number[]): void {
-    const present = new Set(items);
-    const lost = promised.filter((item) => !present.has(item));
-    if (lost.length > 0)
-      this.violate("durability", `member ${member} lacks ${lost.length} acknowledged items, such as ${lost[0]}`);
-    const denied = items.find((item) => this.denied.has(item));
-    if (denied !== undefined)
-      this.violate("definite errors", `member ${member} has item ${denied}, whose command failed definitely`);
-    const ghost = items.find((item) => this.dropped.has(item));
-    if (ghost !== undefined) this.violate("history", `member ${member} has item ${ghost}, which is not in its log`);
-    if (present.size < items.length) this.violate("exactly once", `member ${member} has an item twice`);
+  /**
+   * Call this before a command or a query.
+   * @param local set for a local query, which must have only the items that its own member has acknowledged
+   */
+  begin(local?: readonly number[]): Call {
+    return { era: this.#era, length: local ? 0 : this.#length, promised: local ?? [...this.promised.keys()] };
   }
+
+  /** Whether a call has run while the members agreed on the effect of every command. */
+  counts({ era }: Call): boolean {
+    return era === this.#era && this.#state !== "disputed";
+  }
+
+  /** The command with this item has returned. */
+  acknowledged(call: Call, member: number, item: number, result: unknown): void {
+    if (call.era === this.#era || this.#state === "disputed") this.promised.set(item, member);
+    if (!this.counts(call)) return;
+    const own = this.#results.get(item);
+    if (Number(result) !== own)
+      this.world.violate("own results", `member ${member} returns ${result} for item ${item}, whose result is ${own}`);
+    this.#saw(member, Number(result), call.length + 1);
+  }
+
+  /** The command with this item has failed, and its caller was told that it has no effect. */
+  denied(call: Call, item: number): void {
+    if (call.era === this.#era || this.#state === "disputed") this.#denied.add(item);
+    if (this.counts(call) && this.#results.has(item))
+      this.world.violate("definite errors", `item ${item} has taken effect, and its command fails definitely`);
+  }
+
+  /** The query `items` has returned, for all items or for those of one parity. */
+  read(call: Call, member: number, items: readonly number[], parity?: number): void {
+    if (!this.counts(call)) return;
+    const present = new Set(items);
+    const lost = withParity(call.promised, parity).filter((item) => !present.has(item));
+    if (lost.length > 0)
+      this.world.violate("durability", `member ${member} lacks ${lost.length} acknowledged items, such as ${lost[0]}`);
+    const ghost = items.find((item) => this.dropped.has(item) || this.#denied.has(item));
+    if (ghost !== undefined) this.world.violate("history", `member ${member} has item ${ghost}, which had no effect`);
+    if (parity === undefined) this.#saw(member, items.length, call.length);
+  }
+
+  #saw(member: number, length: number, least: number): void {
+    if (length < least)
+      this.world.violate("linearizability", `member ${member} reports ${length} items, and not ${least} or more`);
+    this.#length = Math.max(this.#length, length);
+  }
+
+  #checkTime(index: number, now: number): void {
+    if (index <= this.lastIndex) return;
+    const { first = now, last = now } = this.#times ?? {};
+    if (now < last || now > first + DAY_MS) this.world.violate("time", `the time jumps to ${now} at index ${index}`);
+    this.#times = { first, last: now };
+    this.lastIndex = index;
+  }
+
+  #checkVersion(own: OracleMember, { versions }: Command, version: number, violate: World["violate"]): void {
+    for (const [other, theirs] of versions) {
+      if (theirs === version) continue;
+      if (other !== own && [other, own].some(({ state }) => state !== "member"))
+        this.meet("a member leaves before it has reported its migration");
+      else violate("equal or named", `runs version ${version}, and member ${other.id} has run version ${theirs}`);
+    }
+    versions.set(own, version);
+  }
+}
+
+/** A text for everything in a state but its drift, and its shape, which a canary changes early. */
+function summaryOf({ dueAt, items, mail }: Ledger): string {
+  const hash = [...items, ...mail.flatMap(({ at, id }) => [id, at])].reduce((sum, each) => (31 * sum + each) | 0, 0);
+  return `${items.length} items and ${mail.length} letters with the hash ${hash}, due at ${dueAt}`;
 }

@@ -6,13 +6,16 @@ import type { HostFault } from "../kernel/faults.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 export interface ReplicaScenario {
-  /** Whether the ledger has a store of its own. */
+  /** Whether the ledger has a store of its own, and whether that is SQLite. */
   readonly isDurable: boolean;
-  /** Whether it has a timer, and a client over HTTP. */
+  readonly isSqlite?: boolean;
+  /** Whether each task is repeated with a disturbance at one of its steps (aims.ts). */
+  readonly isAimed?: boolean;
+  /** Whether the ledger has a timer, an outbox, live queries, calls with keys, and a client over HTTP. */
   readonly isApplication?: boolean;
-  /** The memory for that client's keys. */
+  /** The memory for idempotency keys. */
   readonly keyBytes?: number;
-  /** See careless-caller.ts. */
+  /** See clients/careless-caller.ts. */
   readonly hasCarelessCaller?: boolean;
   /** Whether its deployments are bundles: from the founding on, or from the first deployment. */
   readonly bundles?: "founded" | "adopted" | undefined;
@@ -28,44 +31,75 @@ export interface LedgerSettings extends WorldSettings {
   readonly capacity: Capacity;
 }
 
-/** Each of these faults is in about half of the runs. */
+/** The faults that may take a write from a file which is never synced. */
+export const WRITE_FAULTS = [
+  ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "emfile"] as const),
+];
+/** The faults that may prevent the snapshot of a clean stop. */
+export const SNAPSHOT_FAULTS = ["eio", "emfile", "enospc", "fsync-fail", "slow", "pause"] as const;
+/** Each of these faults is in about half of the runs that are not aimed. */
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition"] as const),
   ...(["snapshot", "transfer", "membership", "log-loss", "move", "clock"] as const),
 ];
-/** These may prevent the snapshot of a clean stop. */
-export const SNAPSHOT_FAULTS = ["eio", "emfile", "enospc", "fsync-fail", "slow", "pause"] as const;
+/** By task, one in how many of those runs has it. */
+const TASKS = { disaster: 3, deploy: 2, migration: 3, split: 3, skip: 4, stall: 3, "bad-release": 2, "mix-up": 6 };
+/** The aimed runs take these tasks in turn. */
+const AIMED: readonly HostFault[] = [
+  ...(["migration", "membership", "split", "bad-release", "migration", "deploy"] as const),
+  ...(["migration", "membership", "split", "bad-release", "skip", "deploy", "disaster"] as const),
+];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x1ed6e745;
 
+/** Even seeds aim their faults at the steps of one task. Odd seeds have random faults, and tasks that overlap. */
 export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity"> & { readonly steps: number } {
   const random = new Random(new Random(seed).next() ^ SALT);
-  const pick = <Value>(values: readonly Value[]) => values[random.below(values.length)] as Value;
-  const faults = new Map(FAULTS.filter(() => random.oneIn(2)).map((fault) => [fault, pick([0.3, 1, 1, 3])]));
-  if (!random.oneIn(3)) faults.set("disaster", pick([10, 30]));
-  if (random.oneIn(2)) faults.set("deploy", pick([3, 10]));
-  // Only then is a clean stop held to its promise.
-  if (faults.has("deploy") && random.oneIn(2)) for (const fault of SNAPSHOT_FAULTS) faults.delete(fault);
-  const settings = {
+  const task = seed % 2 === 0 ? AIMED[(seed / 2) % AIMED.length] : undefined;
+  const faults = task === undefined ? drawFaults(random) : drawAimedFaults(random, task);
+  const isDurable = !random.oneIn(3);
+  const isSqlite = isDurable && random.oneIn(5);
+  if (isSqlite) for (const fault of ["power", "blackout", "lost"] as const) faults.delete(fault);
+  const wanted = task === "bad-release" || random.oneIn(2) ? random.pick(["founded", "adopted"] as const) : undefined;
+  // Only a deployment adopts bundles.
+  const bundles = wanted && (faults.has("deploy") ? wanted : "founded");
+  if (bundles === undefined) faults.delete("bad-release");
+  return {
     seed,
     faults,
-    steps: 4000 + random.below(12_000),
-    nodes: pick([1, 2, 3, 3, 3, 3, 5]),
-    clients: pick([1, 2, 4]),
-    thinking: pick([30, 100, 300]),
-    chaos: pick([300, 600, 1500]),
-    snapshotEntries: pick([0, 0, 20, 100]),
-    replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2), keyBytes: pick([2000, 1 << 20, 1 << 20]) },
+    steps: task === undefined ? 4000 + random.below(12_000) : 25_000,
+    nodes: random.pick(task === undefined ? [1, 2, 3, 3, 3, 3, 5] : task === "membership" ? [3, 5] : [3]),
+    clients: random.pick(task === undefined ? [1, 2, 4] : [1, 2]),
+    thinking: random.pick(task === undefined ? [30, 100, 300] : [100, 300]),
+    chaos: random.pick(task === undefined ? [300, 600, 1500] : [600]),
+    snapshotEntries: random.pick([0, 0, 20, 100]),
+    replicas: {
+      isDurable,
+      isSqlite,
+      isAimed: task !== undefined,
+      isApplication: !random.oneIn(4),
+      keyBytes: random.pick([2000, 1 << 20, 1 << 20]),
+      hasCarelessCaller: random.oneIn(6),
+      ...(bundles && { bundles }),
+    },
   };
-  // These draws come last, so that they change no other setting of a seed.
-  if (random.oneIn(6)) faults.set("mix-up", 3);
-  const hasCarelessCaller = random.oneIn(4);
-  if (random.oneIn(4)) faults.set("skip", 3);
-  if (random.oneIn(4)) faults.set("split", 10);
-  const bundles = pick([undefined, undefined, undefined, undefined, "founded", "adopted"] as const);
-  if (bundles !== undefined) faults.set("deploy", pick([10, 30]));
-  if (settings.replicas.isDurable && random.oneIn(3)) faults.set("stall", 3);
-  if (bundles !== undefined && random.oneIn(2)) faults.set("bad-release", 30);
-  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller, ...(bundles && { bundles }) } };
+}
+
+function drawFaults(random: Random): Map<HostFault, number> {
+  const faults = new Map(FAULTS.filter(() => random.oneIn(2)).map((fault) => [fault, random.pick([0.3, 1, 1, 3])]));
+  for (const [task, oneIn] of Object.entries(TASKS))
+    if (random.oneIn(oneIn)) faults.set(task as HostFault, random.pick([3, 10]));
+  // Only then are a clean stop and a stored outcome held to their promises.
+  if (random.oneIn(3)) for (const fault of [...SNAPSHOT_FAULTS, ...WRITE_FAULTS]) faults.delete(fault);
+  return faults;
+}
+
+/** With "lost", an aimed kill may be a power failure. */
+function drawAimedFaults(random: Random, task: HostFault): Map<HostFault, number> {
+  const others = (["lost", "drop", "duplicate", "transfer"] as const).filter(() => random.oneIn(4));
+  const faults = new Map<HostFault, number>(others.map((fault) => [fault, 1]));
+  // The steps of a second task are disturbed too.
+  if (random.oneIn(3)) faults.set(task === "membership" ? "migration" : "membership", 10);
+  return faults.set(task, 10);
 }

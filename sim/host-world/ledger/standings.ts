@@ -1,12 +1,11 @@
-/** The rules of standings, stated apart from the table that the replicas read; and the slow handlers that make a member stalled or behind. */
+/** The rules of standings, stated apart from the table that the replicas read. */
 
 import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { StandingName } from "../../../host/replica/standing.js";
 import { decodeEntry, isCall, isEntry } from "../../../host/replica/state/entry.js";
 import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
-import type { Rng } from "../kernel/rng.js";
-import { type Defect, STALL_MS } from "./faulty-handlers.js";
+import { STALL_MS } from "./faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 const HANDS_OVER: readonly StandingName[] = ["wrong", "copying", "stalled", "behind"];
@@ -15,13 +14,6 @@ const MAY_TRAVEL: readonly StandingName[] = ["stalled", "behind"];
 const SENDS_NO_STATE: readonly StandingName[] = ["wrong", "copying", "stalled"];
 /** ms within which a leader hands over, while nothing is in its way. */
 const HAND_OVER_MS = 2500;
-/** ms for which a handler stalls, and for which a member applies commands slowly. Both outlast a hand-over. */
-const STALLED_MS = 4000;
-const SLOW_MS = 9000;
-/** The operator's own items begin here, above those of the other tasks. */
-const OWN_ITEMS = 4e12;
-const SLOW_KINDS = ["append", "items", "all"] as const;
-type SlowKind = (typeof SLOW_KINDS)[number];
 
 /** The time for which a replica keeps one standing. */
 interface Period {
@@ -46,7 +38,7 @@ export class Standings {
 
   constructor(private readonly world: LedgerContext) {}
 
-  /** Call this after each event. */
+  /** Call this in each millisecond that has an event. */
   check(): void {
     for (const host of this.world.hosts)
       if (host.state === "member" && host.up !== undefined) this.#check(host, host.up);
@@ -133,7 +125,8 @@ export class Standings {
     const request = encodeData({ transfer: world.queue.now, piece: 0, index: 0 });
     const ask = () => peer.node.requests.request(host.id, RequestKind.STATE, request, { timeout: STALL_MS });
     const response = await world.within(STALL_MS, async () => decodeData(await ask()));
-    if (response.kind !== "ok" || host.up !== replica || this.#periods.get(replica) !== period) return;
+    const isSame = this.#periods.get(replica) === period && replica.operations.standing.name === period.name;
+    if (response.kind !== "ok" || host.up !== replica || !isSame) return;
     if (response.value !== "later" && response.value !== "never") this.#violate(host, period.name, "sends its state");
     world.probe("requests for a state refused");
   }
@@ -141,61 +134,4 @@ export class Standings {
   #violate({ id }: LedgerHost, name: StandingName, deed: string): void {
     this.world.violate("standings", `member ${id} is ${name}, and ${deed}`);
   }
-}
-
-/** On one member, often the leader, a command or a query stalls, or all commands are slow for a while. */
-export function slowDown(world: LedgerContext, random: Rng): Promise<void> {
-  const { members } = world;
-  const leader = random.oneIn(3) ? undefined : members.find(({ up }) => up?.isLeader);
-  const host = leader ?? (members[random.below(members.length)] as LedgerHost);
-  return slowHandlers(world, host, SLOW_KINDS[random.below(SLOW_KINDS.length)] as SlowKind);
-}
-
-async function slowHandlers(world: LedgerContext, host: LedgerHost, kind: SlowKind): Promise<void> {
-  const end = world.milliseconds + (kind === "all" ? SLOW_MS : STALLED_MS);
-  const defect: Defect = (run) => {
-    if (run.host !== host) return undefined;
-    if (kind === "all") return run.index === undefined ? undefined : 0.9 * STALL_MS;
-    return run.name === kind ? Math.max(0, end - world.milliseconds) : undefined;
-  };
-  world.faults.count("stall", () => `on member ${host.id}, ${kind === "all" ? "commands are slow" : `${kind} stalls`}`);
-  world.defects.add(defect);
-  // Enough commands to keep a slow member busy to the end.
-  for (let calls = 0; calls < (2 * SLOW_MS) / STALL_MS; calls++) {
-    const item = OWN_ITEMS + world.queue.now;
-    void world.within(STALL_MS, async () =>
-      kind === "items" ? host.up?.queries[kind]?.() : host.up?.commands["append"]?.(item),
-    );
-    await world.sleep(1);
-  }
-  await world.sleep(end - world.milliseconds);
-  world.defects.delete(defect);
-}
-
-/**
- * Each leader in turn runs a query that stalls, for a moment or to the end. At times, a follower has stalled first.
- * Last, a command stalls on the leader, which by then has a reason to keep the lead.
- */
-export async function stallLeaders(world: LedgerContext, random: Rng): Promise<void> {
-  const rounds = 3;
-  const end = world.milliseconds + rounds * STALLED_MS;
-  const isBrief = random.oneIn(2);
-  const beginsOnFollower = random.oneIn(2);
-  const stallsUntil = new Map<number, number>();
-  const defect: Defect = ({ host, name }) => {
-    const rest = (stallsUntil.get(host.id) ?? 0) - world.milliseconds;
-    return name === "items" && rest > 0 ? rest : undefined;
-  };
-  world.faults.count("stall", () => "a query stalls on each leader");
-  world.defects.add(defect);
-  for (let round = 0; round < rounds; round++) {
-    const host = world.members.find(({ up }) => up?.isLeader === (round > 0 || !beginsOnFollower));
-    if (host !== undefined) stallsUntil.set(host.id, isBrief ? world.milliseconds + 3 * STALL_MS : end);
-    void world.within(STALL_MS, async () => host?.up?.queries["items"]?.());
-    await world.sleep(STALLED_MS);
-  }
-  world.defects.delete(defect);
-  world.probe("stalls that follow the lead");
-  const leader = world.members.find(({ up }) => up?.isLeader);
-  if (leader !== undefined) await slowHandlers(world, leader, "append");
 }

@@ -1,11 +1,12 @@
 /** The interfaces between the parts of a world of replicas: the world, its hosts, and the workload that uses and checks them. */
 
 import type { Capacity } from "../../../host/core/plan.js";
-import type { Machine } from "../../../host/machine/machine.js";
+import type { Machine, StateStore } from "../../../host/machine/machine.js";
 import type { MemberRuntime } from "../../../host/member/runtime.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { KeySettings } from "../../../host/replica/state/deduplication.js";
 import type { StateObserver } from "../../../host/replica/state/interpreter.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { World, WorldSettings } from "../kernel/world.js";
 import type { RealWork } from "./real-work.js";
 
@@ -28,10 +29,18 @@ export interface MemberProcess {
   isAlive(): boolean;
 }
 
+/** Gets the parts of a process before they are used, and may wrap their methods. */
+export interface ProcessWatcher {
+  watchDisk(disk: FileSystem): void;
+  watchStore(store: StateStore): void;
+  watchReplica(replica: RunningReplica): void;
+}
+
 /** The program that a process runs. */
 export interface Program {
   readonly machine: Machine;
   readonly observer: StateObserver;
+  readonly watcher?: ProcessWatcher;
   /** The replica takes calls. Code that waits on `runtime` pauses and dies with the process. */
   started?(replica: RunningReplica, runtime: MemberRuntime): void;
 }

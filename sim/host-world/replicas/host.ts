@@ -5,6 +5,7 @@ import type { Machine, StateStore } from "../../../host/machine/machine.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import { RaftError } from "../../../host/node/errors.js";
 import { Events } from "../../../host/replica/events.js";
+import type { ReplicaNotice } from "../../../host/replica/notices.js";
 import type { ReplicaParts } from "../../../host/replica/parts.js";
 import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";
 import { openDataDirectory } from "../../../host/replica/start/data-directory.js";
@@ -17,7 +18,7 @@ import { Incarnation } from "../kernel/incarnation.js";
 import { addressOf, SimTransport } from "../kernel/network.js";
 import { Rng } from "../kernel/rng.js";
 import { Supervisor } from "../kernel/supervisor.js";
-import type { MemberHost, ReplicaContext } from "./context.js";
+import type { MemberHost, ProcessWatcher, ReplicaContext } from "./context.js";
 import { MachineDirectory } from "./machine-directory.js";
 import { SimulatedStore } from "./simulated-store.js";
 
@@ -67,6 +68,11 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
 
   get up(): RunningReplica | undefined {
     return this.#process?.isUp === true ? this.#process.replica : undefined;
+  }
+
+  /** The replica of the latest process, also while it starts or stops. */
+  get replica(): RunningReplica | undefined {
+    return this.#process?.replica;
   }
 
   /** Whether the member may be beyond repair, although its disk may look whole again. */
@@ -130,6 +136,14 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
   /** Changes the settings of a process. */
   protected configure?(parts: ReplicaParts, incarnation: Incarnation): ReplicaParts;
 
+  /** Checks a notice of a live process. */
+  protected noticed({ kind, message }: ReplicaNotice): void {
+    // A state in memory is compared by value after each command.
+    if (this.#process?.store === undefined) return;
+    if (kind === "digest-failed") this.world.violate("digests", `${message}.`);
+    if (kind === "corrupt") this.world.violate("digests", DIGESTS_DIFFER);
+  }
+
   /** Whether a process with an intact disk may fail with this error. */
   protected isExpected(error: unknown): boolean {
     return isSimulated(error) || this.state === "leaving";
@@ -157,15 +171,17 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     const { id, isUpgraded, world } = this;
     const { capacity, faults, members, snapshotEntries } = world.settings;
     const { incarnation } = process;
-    const { machine, observer, started } = world.programOf({
+    const { machine, observer, started, watcher } = world.programOf({
       id,
       isRestart,
       isUpgraded,
       isAlive: () => incarnation.alive,
     });
     if (this.prepare !== undefined) await this.prepare(incarnation);
+    const fileSystem = new Mount(this.volume, incarnation);
+    watcher?.watchDisk(fileSystem);
     const data = await openDataDirectory(DIRECTORY, machine, id, {
-      fileSystem: new Mount(this.volume, incarnation),
+      fileSystem,
       segmentBytes: SEGMENT_BYTES,
       random: () => Math.floor(incarnation.random() * 2 ** 32),
     });
@@ -173,10 +189,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     events.on("notice", ({ kind, message }) => {
       world.probe(`notice: ${kind}`);
       if (kind === "record-damaged" && (this.#wasDamaged || this.volume.isDamaged)) this.#hasLostRecord = true;
-      // A state in memory is compared by value after each command.
-      if (process.store === undefined || !incarnation.alive) return;
-      if (kind === "digest-failed") world.violate("digests", `${message}.`);
-      if (kind === "corrupt") world.violate("digests", DIGESTS_DIFFER);
+      if (incarnation.alive) this.noticed({ kind, message });
     });
     events.on("error", (error) => this.#failed(process, error, "stops"));
     const memberOf = (member: number) => ({ id: member, address: addressOf(member) });
@@ -201,25 +214,27 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
       events,
     };
     process.replica = await createReplica(
-      this.#withSimulatedStore(machine, process),
+      this.#withSimulatedStore(machine, process, watcher),
       this.configure?.(parts, incarnation) ?? parts,
     );
+    watcher?.watchReplica(process.replica);
     await process.replica.start();
     if (incarnation.alive) started?.(process.replica, incarnation);
   }
 
-  #withSimulatedStore(machine: Machine, process: Process): Machine {
+  #withSimulatedStore(machine: Machine, process: Process, watcher: ProcessWatcher | undefined): Machine {
     const { realWork } = this.world;
     const { incarnation } = process;
     const wrap = (store: StateStore) => {
-      if (store.durability === undefined) return store;
-      process.store = new SimulatedStore(store, store.durability, {
-        realWork,
-        isAlive: () => incarnation.alive,
-        crashPoint: () => incarnation.onCall(),
-        restored: () => this.directory.markDurable(),
-      });
-      return process.store;
+      if (store.durability !== undefined)
+        process.store = new SimulatedStore(store, store.durability, {
+          realWork,
+          isAlive: () => incarnation.alive,
+          crashPoint: () => incarnation.onCall(),
+          restored: () => this.directory.markDurable(),
+        });
+      watcher?.watchStore(process.store ?? store);
+      return process.store ?? store;
     };
     return {
       ...machine,

@@ -37,6 +37,12 @@ export class MachineDirectory {
     this.#crashed = losesUnsynced ? this.#durable : (this.#crashed ?? read(this.#path));
   }
 
+  /** The next process finds no files. */
+  empty(): void {
+    this.#durable = new Map();
+    this.#crashed = this.#durable;
+  }
+
   remove(): void {
     if (this.#path !== undefined) removeTree(this.#path);
   }

@@ -64,7 +64,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
   }
 
   /** Closes the stores of durable machines, and removes their directories. */
-  async close(): Promise<void> {
+  override async close(): Promise<void> {
     this.isRunning = false;
     for (const host of this.hosts) host.retire();
     await this.realWork.finish();

@@ -35,7 +35,6 @@ export class SimulatedStore implements StateStore {
     private readonly process: StoreContext,
   ) {
     const { crashPoint } = process;
-    const { isolation } = durability;
     const comparedState = inner.comparedState?.bind(inner);
     if (comparedState !== undefined) this.comparedState = (resume, digest) => this.#read(comparedState(resume, digest));
     this.durability = {
@@ -53,13 +52,20 @@ export class SimulatedStore implements StateStore {
           ),
         ),
       isFatal: (error) => durability.isFatal(error),
-      isolation: isolation && {
+      isolation: this.#isolation(),
+    };
+  }
+
+  #isolation(): Durability["isolation"] {
+    const isolation = this.inner.durability?.isolation;
+    return (
+      isolation && {
         ...isolation,
         // The checks of `simulate` follow each command's commit.
         batch: (apply) => apply(),
         read: (query) => this.#call(() => isolation.read(query)),
-      },
-    };
+      }
+    );
   }
 
   get state(): unknown {
@@ -81,6 +87,7 @@ export class SimulatedStore implements StateStore {
 
   async reopen(machine: Machine): Promise<void> {
     await this.#call(() => this.inner.reopen?.(machine));
+    Object.assign(this.durability, { isolation: this.#isolation() });
   }
 
   async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -1,11 +1,12 @@
 /** Mutants of `replica.outbox`. Each loses or repeats an item. */
 
 import type { HostMutant } from "../mutant.js";
+import { FOUND_BY_REPLICAS } from "./replica.js";
 
 const OUTBOX = "host/replica/outbox/outbox.ts";
 const OUTBOXES = "host/replica/outbox/outboxes.ts";
 const SLOT = "host/replica/outbox/slot.ts";
-const FOUND_IN_A_WORLD = { tests: ["tests/host/replica/outbox/world.long.test.ts"] };
+const FOUND_IN_A_WORLD = { ...FOUND_BY_REPLICAS, title: "outbox" };
 const foundBy = (title: string) => ({ tests: ["tests/host/replica/outbox/outbox.test.ts"], title });
 
 export const OUTBOX_MUTANTS: readonly HostMutant[] = [

@@ -24,11 +24,9 @@ type LedgerClient = Client<{
 export class RemoteClient {
   readonly #process: Incarnation;
 
-  /** @param nextItem draws a number that is not in the ledger */
   constructor(
     private readonly world: LedgerContext,
     private readonly random: Rng,
-    private readonly nextItem: () => number,
   ) {
     this.#process = new Incarnation({
       id: OUTSIDE,
@@ -62,30 +60,26 @@ export class RemoteClient {
 
   async #append({ commands }: LedgerClient, oracle: Oracle): Promise<void> {
     const { random, world } = this;
-    const [item, least] = [this.nextItem(), oracle.length + 1];
-    const options = {
-      key: random.oneIn(3) ? `item-${item}` : undefined,
-      timeout: TIMEOUTS[random.below(TIMEOUTS.length)],
-    };
+    const [item, call] = [world.nextItem(), oracle.begin()];
+    const options = { key: random.oneIn(3) ? `item-${item}` : undefined, timeout: random.pick(TIMEOUTS) };
+    let isRepeat = false;
     try {
-      const length = await commands.append(item, options);
-      oracle.saw(OUTSIDE, length, least);
-      oracle.promised.add(item);
+      oracle.acknowledged(call, OUTSIDE, item, await commands.append(item, options));
       world.probe("commands of remote clients");
       if (options.key === undefined) return;
+      isRepeat = true;
       await world.sleep(random.below(3000));
-      const repeated = await commands.append(item, options);
-      if (Number(repeated) !== Number(length))
-        world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
+      oracle.acknowledged(call, OUTSIDE, item, await commands.append(item, options));
     } catch (error) {
       // A key that has a result keeps it, even while its command is off.
-      if (this.#isSkipped(error, "COMMAND_SKIPPED") && !oracle.promised.has(item)) return;
+      const mustHaveResult = isRepeat && oracle.counts(call);
+      if (this.#isSkipped(error, "COMMAND_SKIPPED") && !mustHaveResult) return;
       if (!(error instanceof RaftError)) throw error;
       if (error instanceof KeyLimitError) {
         world.probe("keys refused at their limit");
-        if (oracle.promised.has(item)) world.violate("keys", `the key ${options.key} was taken, and then refused`);
+        if (mustHaveResult) world.violate("keys", `the key ${options.key} was taken, and then refused`);
       }
-      if (error.definite && !oracle.promised.has(item)) oracle.denied.add(item);
+      if (error.definite && !isRepeat) oracle.denied(call, item);
     }
   }
 
@@ -106,12 +100,14 @@ export class RemoteClient {
   }
 
   async #watch({ watch }: LedgerClient, oracle: Oracle): Promise<void> {
+    const call = oracle.begin();
     let last = -1;
-    for await (const { length } of watch.items(undefined, { timeout: Number.POSITIVE_INFINITY })) {
-      if (length <= last) this.world.violate("live queries", `a watcher saw ${last} items, and then ${length}`);
+    for await (const items of watch.items(undefined, { timeout: Number.POSITIVE_INFINITY })) {
+      if (items.length <= last && oracle.counts(call))
+        this.world.violate("live queries", `a watcher saw ${last} items, and then ${items.length}`);
       this.world.probe("results of live queries");
-      oracle.saw(OUTSIDE, length, 0);
-      last = length;
+      oracle.read(call, OUTSIDE, items);
+      last = items.length;
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The operator founds a new cluster, from one member's directory or from a backup. The other members were only out of reach: they return
- * later, as the cluster that they were.
+ * The operator founds a new cluster, from one member's directory or from a backup. The other members were only out of
+ * reach: they return later, as the cluster that they were.
  */
 
 import { concat } from "../../../../host/base/bytes.js";
@@ -12,11 +12,10 @@ import { isFinal } from "../../../../host/transport/cluster-identity.js";
 import { DIRECTORY } from "../../disk/directory.js";
 import { damageEntry } from "../../disk/log-damage.js";
 import { Mount } from "../../disk/mount.js";
-import type { Rng } from "../../kernel/rng.js";
-import { type LedgerContext, type LedgerHost, memberOf } from "../host.js";
+import { type LedgerHost, memberOf } from "../host.js";
 import { Oracle } from "../oracle.js";
+import type { Task } from "./task.js";
 
-const POLL_MS = 100;
 /** ms for which the former members run, and that a backup may take. */
 const VISIT_MS = 1500;
 /** ms after which no message of the old cluster is in flight. With TCP, they end with their connections. */
@@ -36,19 +35,18 @@ const ROTTING_APPLICATION_KINDS = [
 
 export class Disasters {
   constructor(
-    private readonly world: LedgerContext,
-    private readonly random: Rng,
+    private readonly task: Task,
     /** Resolves when all members are ready, and know each other. */
     private readonly settled: () => Promise<void>,
   ) {}
 
   /** The survivor must keep all that it had applied, except the entries that the recovery names. */
   async recover(survivor: LedgerHost): Promise<void> {
-    const { random, world } = this;
+    const { random, world } = this.task;
     const old = world.oracle;
     await world.sleep(random.below(VISIT_MS));
     const { applied = 0, durable = 0 } = survivor.up?.node.status ?? {};
-    world.faults.count("disaster", () => `a cluster is recovered from member ${survivor.id}`);
+    this.task.report("disaster", `a cluster is recovered from member ${survivor.id}`);
     let end = Math.min(applied, durable);
     const dropped: IndexRange[] = [];
     await this.#found([survivor], [], () => {
@@ -72,7 +70,8 @@ export class Disasters {
         stopped.release();
         world.oracle.rewrittenUpTo = dropped.length > 0 ? lastIndex : old.rewrittenUpTo;
         const isDropped = (index: number) => dropped.some(({ first, last }) => index >= first && index <= last);
-        for (const item of old.itemsAt((index) => index <= end && !isDropped(index))) world.oracle.promised.add(item);
+        for (const item of old.itemsAt((index) => index <= end && !isDropped(index)))
+          world.oracle.promised.set(item, 0);
         for (const item of old.itemsAt(isDropped)) world.oracle.dropped.add(item);
         world.probe(dropped.length > 0 ? "replicas recovered with a loss" : "replicas recovered");
       };
@@ -81,14 +80,14 @@ export class Disasters {
 
   /** Some members restore the backup under their old ids and addresses. A majority of them may then do so again. */
   async restore(source: LedgerHost): Promise<void> {
-    const { random, world } = this;
-    const promised = [...world.oracle.promised];
+    const { random, world } = this.task;
+    const promised = [...world.oracle.promised.keys()];
     const taken = await world.within(VISIT_MS, async () => takeBackup(source));
     const backup = taken.kind === "ok" ? taken.value : undefined;
     if (backup === undefined) return;
     await world.sleep(random.below(VISIT_MS));
     const founders = world.members.slice(random.below(world.members.length));
-    world.faults.count("disaster", () => `${founders.length} members restore a backup of index ${backup.info.index}`);
+    this.task.report("disaster", `${founders.length} members restore a backup of index ${backup.info.index}`);
     const prepare = (hosts: readonly LedgerHost[]) => {
       for (const host of hosts) {
         host.wipe();
@@ -105,8 +104,8 @@ export class Disasters {
     prepare(majority);
     start(majority, "member");
     // Until then, a member of the first restore stops the second one.
-    while (!majority.every(({ up }) => up !== undefined && isFinal(up.operations.parts.record.identity)))
-      await world.sleep(POLL_MS);
+    const hasIdentity = ({ up }: LedgerHost) => up !== undefined && isFinal(up.operations.parts.record.identity);
+    await this.task.until("the identity of a restored cluster", () => majority.every(hasIdentity));
     start(forgotten, "former");
     await world.sleep(VISIT_MS);
     prepare(forgotten);
@@ -117,10 +116,12 @@ export class Disasters {
 
   /** @param prepare called while all members are stopped */
   async #found(founders: readonly LedgerHost[], inherited: readonly number[], prepare: () => void): Promise<void> {
-    const { random, world } = this;
+    const { random, world } = this.task;
     const former = world.members.filter((host) => !founders.includes(host));
     await this.#stopAll(former, inherited);
     prepare();
+    // A founder may have to replay its log, so it gets the code that wrote it.
+    for (const { drifts } of founders) drifts.length = 0;
     start(founders, "member");
     await world.sleep(random.below(VISIT_MS));
     start(former, "former");
@@ -128,23 +129,23 @@ export class Disasters {
     for (const _ of former) {
       const joiner = world.addHost();
       joiner.boot();
-      while (joiner.up === undefined) await world.sleep(POLL_MS);
+      await this.task.until(`member ${joiner.id} to join`, () => joiner.hasJoined);
     }
     for (const host of former) host.retire();
   }
 
-  /** Ends the present cluster. Only the former members keep its history. */
+  /** Ends the present cluster. Only the former members keep its oracle. */
   async #stopAll(former: readonly LedgerHost[], inherited: readonly number[]): Promise<void> {
-    const { world } = this;
+    const { world } = this.task;
     for (const host of former) host.formerOracle = world.oracle;
     for (const host of world.members) host.retire();
     await world.sleep(DRAIN_MS);
-    world.oracle = new Oracle((rule, detail) => world.violate(rule, detail), inherited);
+    world.oracle = new Oracle(world, inherited);
   }
 
   /** @returns whether the log had an entry of the drawn kind */
   #damageEntry({ volume }: LedgerHost): boolean {
-    const { random, world } = this;
+    const { random, world } = this.task;
     const kinds = world.settings.replicas.isApplication === true ? ROTTING_APPLICATION_KINDS : ROTTING_KINDS;
     const entry = encodeEntry(kinds[random.below(kinds.length)] as number, new Uint8Array(0));
     return damageEntry(volume, DIRECTORY, entry.subarray(0, ENTRY_PREFIX_BYTES), random);

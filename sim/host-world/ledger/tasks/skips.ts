@@ -1,4 +1,7 @@
-/** Commands that end every process that runs them. The operator skips each on some members, and the others must learn that from them. */
+/**
+ * Commands that end every process that runs them, or all but one. The operator skips each on some members, and the
+ * others must learn that from them.
+ */
 
 import { UsageError } from "../../../../host/base/usage-error.js";
 import type { CommandContext, Machine } from "../../../../host/machine/machine.js";
@@ -7,88 +10,88 @@ import { ProgressFile } from "../../../../host/replica/faulty-code/progress-file
 import { DIRECTORY } from "../../disk/directory.js";
 import { Mount } from "../../disk/mount.js";
 import type { Incarnation } from "../../kernel/incarnation.js";
-import type { Rng } from "../../kernel/rng.js";
-import type { LedgerContext, LedgerHost } from "../host.js";
+import type { LedgerHost } from "../host.js";
+import { settleSkip } from "./resyncs.js";
+import type { Task } from "./task.js";
 
-/** ms between two looks, and ms that a call may take. */
-const POLL_MS = 100;
-const CALL_MS = 2000;
-/** Above the items of the clients and of deployments. */
-const FATAL_ITEMS = 1e12;
+/** The ms for which the operator waits for the command to strike. */
+const STRIKE_MS = 2000;
 
 export class FatalCommands {
-  /** By item, the index of its command; 0 until a member has met it. */
-  readonly #indexes = new Map<unknown, number>();
+  /** By item, the index of its command, which is 0 until it has ended a process, and the member that it spares. */
+  readonly #items = new Map<unknown, { index: number; readonly survivor: LedgerHost | undefined }>();
 
-  constructor(private readonly world: LedgerContext) {}
-
-  /** The machine, with an `append` that calls `crash` for a fatal item. */
-  infect(machine: Machine, crash: () => void): Machine {
+  /** The machine, with an `append` that ends the process for a fatal item. */
+  infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine {
     const original = machine.commands["append"] as (state: unknown, item: unknown, context: CommandContext) => unknown;
     const append = (state: unknown, item: unknown, context: CommandContext) => {
-      if (!this.#indexes.has(item)) return original(state, item, context);
-      this.#indexes.set(item, context.index);
-      crash();
+      const fatal = this.#items.get(item);
+      if (fatal === undefined || fatal.survivor === host) return original(state, item, context);
+      fatal.index = context.index;
+      if (isAlive()) host.end("kill");
       throw new Error("the process has ended");
     };
     // A bound function has no source text, which would change the digest of a run.
     const commands = { ...machine.commands, append: append.bind(null) };
-    return { ...machine, commands, previous: machine.previous && this.infect(machine.previous, crash) };
+    return { ...machine, commands, previous: machine.previous && this.infect(machine.previous, host, isAlive) };
   }
 
-  async run(caller: LedgerHost, random: Rng): Promise<void> {
-    const { world } = this;
-    const item = FATAL_ITEMS + world.queue.now;
+  async run(task: Task): Promise<void> {
+    const { callers, random, world } = task;
+    const [caller, item] = [task.pickMember(), world.nextItem()];
+    const fatal = { index: 0, survivor: task.joined.length > 2 && random.oneIn(3) ? caller : undefined };
     // A client over HTTP needs all the memory for keys.
     const key = world.settings.replicas.isApplication === true ? undefined : `fatal-${item}`;
-    const call = () => world.within(CALL_MS, async () => caller.up?.commands["append"]?.(item, { key }));
-    world.faults.count("skip", () => `member ${caller.id} takes a command that ends the process`);
-    this.#indexes.set(item, 0);
-    await call();
-    await world.sleep(CALL_MS);
-    const index = this.#indexes.get(item) ?? 0;
+    task.report(
+      "skip",
+      `member ${caller.id} takes a command that ends the process${fatal.survivor ? " of others" : ""}`,
+    );
+    this.#items.set(item, fatal);
+    await callers.appendPlainly(caller, item, key);
+    await world.sleep(STRIKE_MS);
     // If the command is committed after all, it is an ordinary one.
-    if (index === 0) return void this.#indexes.delete(item);
-    world.oracle.denied.add(item);
-    await this.#skipOnSome(index, random);
+    if (fatal.index === 0) return void this.#items.delete(item);
+    if (fatal.survivor !== undefined) world.oracle.allow("exposed");
+    await skipOnSome(task, fatal.index, fatal.survivor);
+    if (fatal.survivor !== undefined) return settleSkip(task, fatal.index);
     if (key === undefined) return;
-    while (caller.up?.isReady !== true) await world.sleep(POLL_MS);
-    const retry = await call();
-    if (retry.kind === "ok" && retry.value !== undefined)
-      world.violate("skips", `the retry of the command at index ${index} has a result`);
+    await task.until(`member ${caller.id} to be ready`, () => caller.up?.isReady || caller.state !== "member");
+    const retry = await callers.appendPlainly(caller, item, key);
+    if (retry === "ok") world.violate("skips", `the retry of the command at index ${fatal.index} has a result`);
     // A durable member may have lost the outcome in a power failure, and then says so.
-    if (retry.kind === "error" && (retry.error as Error).name === "CommandSkippedError")
-      world.probe("retries of skipped commands refused");
+    if (retry === "CommandSkippedError") world.probe("retries of skipped commands refused");
   }
+}
 
-  /** A member refuses while its log lacks the entry, so the operator tries again at each of its starts. */
-  async #skipOnSome(index: number, random: Rng): Promise<void> {
-    const { world } = this;
-    const wanted = 1 + random.below(world.members.length);
-    const [tried, skipped] = [new Set<LedgerHost>(), new Set<LedgerHost>()];
-    const skip = async (host: LedgerHost, process: Incarnation) => {
-      if (skipped.has(host) || skipped.size >= wanted) return;
-      const fileSystem = new Mount(host.volume, process);
-      const attempt = (index: number) => skipCommand({ directory: DIRECTORY, fileSystem, index }).catch(refused);
-      // A read that fails would hide the note.
-      const isNoted = !world.faults.has("eio") && new ProgressFile(DIRECTORY, fileSystem).found?.index === index;
-      if (isNoted && tried.size === 0) {
-        const wrong = index + (random.oneIn(2) ? 1 : -1);
-        if ((await attempt(wrong)) !== "refused")
-          world.violate("skips", `member ${host.id} skips index ${wrong}, although index ${index} ends its process`);
-        world.probe("wrong indexes refused");
-      }
-      tried.add(host);
-      if ((await attempt(index)) !== "refused") skipped.add(host);
-    };
-    const serves = () => world.members.some(({ up }) => up?.isReady === true);
-    while (skipped.size === 0 || (skipped.size < wanted && !serves())) {
-      for (const host of world.members) host.tool ??= (process) => skip(host, process);
-      await world.sleep(POLL_MS);
+/** A member refuses while its log lacks the entry, so the operator tries again at each of its starts. */
+async function skipOnSome(task: Task, index: number, survivor: LedgerHost | undefined): Promise<void> {
+  const { random, world } = task;
+  const wanted = 1 + random.below(world.members.length);
+  const skipped = new Set<LedgerHost>();
+  let hasTried = false;
+  const skip = async (host: LedgerHost, process: Incarnation) => {
+    if (skipped.has(host) || world.members.filter((each) => skipped.has(each)).length >= wanted) return;
+    const fileSystem = new Mount(host.volume, process);
+    const attempt = (index: number) => skipCommand({ directory: DIRECTORY, fileSystem, index }).catch(refused);
+    // A read that fails would hide the note.
+    const isNoted = !world.faults.has("eio") && new ProgressFile(DIRECTORY, fileSystem).found?.index === index;
+    if (isNoted && !hasTried) {
+      const wrong = index + (random.oneIn(2) ? 1 : -1);
+      if ((await attempt(wrong)) !== "refused")
+        world.violate("skips", `member ${host.id} skips index ${wrong}, although index ${index} ends its process`);
+      world.probe("wrong indexes refused");
     }
-    for (const host of world.members) host.tool = undefined;
-    world.probe(skipped.size < world.members.length ? "commands skipped on some members" : "commands skipped");
-  }
+    hasTried = true;
+    if ((await attempt(index)) !== "refused") skipped.add(host);
+  };
+  const stuck = () =>
+    task.joined.filter((host) => host !== survivor && (host.up?.operations.appliedIndex ?? 0) < index);
+  await task.until(`the members to get past index ${index}`, () => {
+    for (const host of stuck()) host.tool ??= (process) => skip(host, process);
+    return stuck().length === 0;
+  });
+  for (const host of world.members) host.tool = undefined;
+  world.probe(skipped.size < world.members.length ? "commands skipped on some members" : "commands skipped");
 }
 
 function refused(error: unknown): "refused" {

@@ -1,76 +1,62 @@
-/** Some members compute other values for a while, as another release of Node would, and the operator mends that with a resync. */
+/** Some members compute other values for a while, as another release of Node would. A resync mends that. */
 
-import type { RunningReplica } from "../../../../host/replica/replica.js";
-import type { Rng } from "../../kernel/rng.js";
-import type { LedgerContext, LedgerHost } from "../host.js";
+import { completedSource, mend, order } from "./resyncs.js";
+import type { Task } from "./task.js";
 
-/** ms between two looks, and the time limit of a request. */
-const POLL_MS = 100;
-const REQUEST_MS = 10_000;
 /** The number of indexes at which the members differ. */
 const SPLIT_LENGTH = 3;
-/** The operator's own items begin here, above those of the clients and of deployments. */
-const OWN_ITEMS = 2e12;
+/** The longest time until the operator reacts, and the time that it gives a part of the members, in ms. */
+const MAX_PAUSE_MS = 1000;
+const PATIENCE_MS = 3000;
 
-export class Split {
-  constructor(
-    private readonly world: LedgerContext,
-    private readonly random: Rng,
-  ) {}
+export async function split(task: Task): Promise<void> {
+  const { callers, random, world } = task;
+  const { oracle } = world;
+  const drifting = task.joined.filter(() => random.oneIn(2));
+  const [changesOutcomes, isUpgraded, changesMind] = [random.oneIn(2), random.oneIn(3), random.oneIn(4)];
+  if (task.joined.length < 2) return;
+  if (drifting.length === 0) drifting.push(task.pickMember());
+  task.report("split", `members ${drifting.map(({ id }) => id).join(", ")} compute other values`);
+  const first = oracle.lastIndex + 1;
+  // Each member may compute a value of its own.
+  const lengthOf = (at: number) => SPLIT_LENGTH * (1 + (at % 2));
+  oracle.allow("drifting");
+  for (const [at, host] of drifting.entries()) host.drifts.push({ first, last: first + lengthOf(at), changesOutcomes });
+  await task.until("commands to run", async () => {
+    await callers.appendPlainly(task.pickMember());
+    return oracle.lastIndex > first + lengthOf(1);
+  });
+  await world.sleep(random.below(MAX_PAUSE_MS));
+  // Its replay has other outcomes than its first run, which may stop it at every start.
+  const [unfit] = isUpgraded ? drifting : [];
+  unfit?.drifts.pop();
+  unfit?.end("kill");
+  if (changesMind && unfit === undefined && task.joined.length > 2) await overrule(task);
+  await mend(task, { unfit, isSilent: !changesOutcomes || changesMind });
+  task.pickMember().end("kill");
+  world.probe("splits mended");
+}
 
-  async run(): Promise<void> {
-    const { random, world } = this;
-    const { oracle, members } = world;
-    const drifting = members.filter(() => random.oneIn(2));
-    if (drifting.length === 0 || members.length < 2) return;
-    world.faults.count("split", () => `members ${drifting.map(({ id }) => id).join(", ")} compute other values`);
-    const first = oracle.lastIndex + 1;
-    const drift = { first, last: first + SPLIT_LENGTH, changesOutcomes: random.oneIn(2) };
-    oracle.agreedDrift = undefined;
-    oracle.isSplit = true;
-    for (const host of drifting) host.drifts.push(drift);
-    while (oracle.lastIndex <= drift.last) {
-      await world.within(REQUEST_MS, async () => this.#pick().up?.commands["append"]?.(OWN_ITEMS + world.queue.now));
-      await world.sleep(POLL_MS);
-    }
-    await world.sleep(random.below(20 * POLL_MS));
-    // Its replay has other outcomes than its first run, which may stop it at every start.
-    const [upgraded] = random.oneIn(3) ? drifting : [];
-    upgraded?.drifts.pop();
-    upgraded?.end("kill");
-    // A member that needs a snapshot gets the leader's, which may have another state.
-    while (!(await this.#resync(upgraded))) world.probe("resyncs repeated");
-    oracle.agreedDrift = { value: this.#pick().drift, since: oracle.lastIndex };
-    oracle.isSplit = false;
-    while (!world.members.every(({ up }) => up?.isReady === true && !up.operations.seesDifference))
-      await world.sleep(POLL_MS);
-    this.#pick().end("kill");
-    world.probe("splits mended");
-  }
-
-  /** @returns whether the members agree afterwards */
-  async #resync(unfit: LedgerHost | undefined): Promise<boolean> {
-    const { world } = this;
-    const order = async () => {
-      const source = this.#pick();
-      const through = source === unfit ? undefined : this.#pick().up;
-      const outcome = await world.within(REQUEST_MS, async () => through?.operations.resync(source.id, REQUEST_MS));
-      return outcome.kind === "ok" ? outcome.value : undefined;
-    };
-    let given = await order();
-    for (; given === undefined; given = await order()) await world.sleep(POLL_MS);
-    const { number } = given;
-    const isDone = ({ id, operations }: RunningReplica) => {
-      const { resync } = operations.parts.record.facts;
-      return resync !== undefined && resync.number >= number && !resync.unsaved.includes(id);
-    };
-    const hasCaughtUp = ({ up }: LedgerHost) => up !== undefined && isDone(up) && up.node.status.leader !== 0;
-    while (!world.members.every(hasCaughtUp)) await world.sleep(POLL_MS);
-    return new Set(world.members.map(({ drift }) => drift)).size === 1;
-  }
-
-  #pick(): LedgerHost {
-    const { members } = this.world;
-    return members[this.random.below(members.length)] as LedgerHost;
-  }
+/** An order reaches only a member that is cut off. The others then complete a later one, which must stand. */
+async function overrule(task: Task): Promise<void> {
+  const { world } = task;
+  const wasStable = world.operator.watchMembers();
+  const lone = task.pickMember();
+  const others = task.joined.filter((host) => host !== lone);
+  const source = task.random.pick(others);
+  world.network.isolate(
+    [lone.id],
+    others.map(({ id }) => id),
+  );
+  await task.until("a member to miss its leader", () => lone.up?.leader === 0, PATIENCE_MS);
+  const isOverruled =
+    (await order(task, lone, lone)) &&
+    (await task.until("a later order", () => source.up?.leader && order(task, source, source), PATIENCE_MS)) &&
+    (await task.until("the end of a resync", () => completedSource(others) === source.id, PATIENCE_MS));
+  world.network.heal();
+  if (!isOverruled) return;
+  await task.until("the end of a resync", () => !wasStable() || completedSource(world.members), 3 * PATIENCE_MS);
+  if (wasStable() && completedSource(world.members) === lone.id)
+    world.violate("resync", `the order for member ${lone.id} has overruled the later one for member ${source.id}`);
+  world.probe("resyncs overruled");
 }

@@ -1,0 +1,169 @@
+/** The work that runs beside each replica while its process lives: a live query, a leader's job, and an outbox. */
+
+import { sleep } from "../../../../host/base/runtime.js";
+import type { MemberRuntime } from "../../../../host/member/runtime.js";
+import { RaftError } from "../../../../host/node/errors.js";
+import type { OutboxContext } from "../../../../host/replica/outbox/options.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import type { Rng } from "../../kernel/rng.js";
+import { PROCESS_ENDED } from "../faulty-handlers.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
+import { withParity } from "../machine.js";
+import type { Oracle } from "../oracle.js";
+import { WRITE_FAULTS } from "../settings.js";
+import { before } from "../steps.js";
+
+const OUTBOX = { pending: "pending", done: "sent", failed: "failed", concurrency: 3, timeout: 400 };
+/** The ms after which a live query that has failed is opened again. */
+const RELOAD_MS = 500;
+/** The ms within which a message in flight arrives, and a member acts on it. */
+const NOTICE_MS = 5;
+
+/** One process, once its replica has started. */
+interface Run {
+  readonly host: LedgerHost;
+  readonly replica: RunningReplica;
+  readonly runtime: MemberRuntime;
+  readonly oracle: Oracle;
+  isAlive(): boolean;
+  /** The latest job of `whileLeader`, with the time at which the member ceased to lead its term. */
+  job?: { readonly signal: AbortSignal; readonly token: number; deposedAt?: number; hasEnded: boolean };
+  /** The latest term that it has led, and the last index at which a command had run by its beginning. */
+  led?: { readonly term: number; readonly index: number };
+  /** Since when, in ms, it has been cut off from all other members. */
+  aloneSince?: number | undefined;
+  /** Whether it was sound when its program began to stop it. */
+  wasSound?: boolean;
+  /** The signals of its calls of `send` that have not returned. */
+  readonly sending: Set<AbortSignal>;
+}
+
+export class Application {
+  #runs: Run[] = [];
+  /** By item, the latest delivery that the receiver has accepted. */
+  readonly #accepted = new Map<number, OutboxContext & { readonly run: Run }>();
+
+  constructor(
+    private readonly world: LedgerContext,
+    private readonly random: Rng,
+  ) {}
+
+  start(host: LedgerHost, replica: RunningReplica, runtime: MemberRuntime): void {
+    const { world } = this;
+    const isAlive = () => (runtime as MemberRuntime & { alive: boolean }).alive;
+    const run: Run = { host, replica, runtime, oracle: host.oracle, isAlive, sending: new Set() };
+    this.#runs = [...this.#runs.filter((each) => each.isAlive()), run];
+    world.spawn(replica.whileLeader((signal, token) => this.#work(run, signal, token)));
+    world.goals.add(() => {
+      const isIdle = isAlive() && replica.isLeader && run.job?.signal.aborted !== false;
+      return isIdle ? `member ${host.id} leads, and whileLeader runs no job` : undefined;
+    });
+    if (world.settings.replicas.isApplication !== true) return;
+    world.spawn(this.#watch(run, host.id % 2));
+    before(replica, "stop", () => Object.assign(run, { wasSound: replica.isReady }));
+    replica.outbox({
+      ...OUTBOX,
+      send: ({ id }: { id: number }, context: OutboxContext) => this.#send(run, id, context),
+    });
+    replica.on("change", ({ command, input }) => {
+      const { id } = (input ?? {}) as { id: number };
+      if (command === "sent" && !this.#accepted.has(id)) this.#violate(run, "outbox", `removes the unsent item ${id}`);
+    });
+  }
+
+  /** Call this after each event. */
+  check(): void {
+    const { hosts, milliseconds, network } = this.world;
+    for (const run of this.#runs) {
+      const { host, job, oracle, replica } = run;
+      const { isLeader, term } = replica.node;
+      if (job !== undefined && (!isLeader || term !== job.token)) job.deposedAt ??= milliseconds;
+      if (job?.signal.aborted === false && this.#isLongAgo(host, job.deposedAt ?? milliseconds))
+        this.#violate(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
+      if (!isLeader) continue;
+      if (run.led?.term !== term) run.led = { term, index: oracle.lastIndex };
+      const isPeer = ({ id }: LedgerHost) => id !== host.id && (replica.node.roles(id) & 1) !== 0;
+      const peers = network.isWhole ? [] : hosts.filter(isPeer);
+      const isAlone = peers.length > 0 && peers.every(({ id }) => network.isCut(id, host.id));
+      run.aloneSince = isAlone ? (run.aloneSince ?? milliseconds) : undefined;
+    }
+  }
+
+  /** A job begins with all commands of earlier terms, and takes a moment to end. */
+  async #work(run: Run, signal: AbortSignal, token: number): Promise<void> {
+    const { job: earlier, led, replica, runtime } = run;
+    const job = { signal, token, hasEnded: false };
+    if (earlier?.hasEnded === false) this.#violate(run, "leader's work", "runs two jobs at a time");
+    if (led?.term === token && replica.operations.appliedIndex < led.index)
+      this.#violate(run, "leader's work", `begins the job of term ${token} without the command at index ${led.index}`);
+    run.job = job;
+    await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await sleep(runtime, this.random.below(500));
+    job.hasEnded = true;
+  }
+
+  async #watch(run: Run, parity: number): Promise<void> {
+    const { host, isAlive, oracle, replica, runtime } = run;
+    let last: { readonly length: number; readonly call: ReturnType<Oracle["begin"]> } | undefined;
+    this.world.goals.add(() => {
+      const isStale = isAlive() && last?.length !== withParity(host.view?.items ?? [], parity).length;
+      return isStale ? `the live query on member ${host.id} has not reached the last value` : undefined;
+    });
+    for (; !replica.operations.hasStopped; await sleep(runtime, RELOAD_MS)) {
+      try {
+        for await (const items of replica.watch["items"]?.(parity, { timeout: Number.POSITIVE_INFINITY }) ?? []) {
+          const { length } = items as number[];
+          if (last !== undefined && oracle.counts(last.call) && length < last.length)
+            this.#violate(run, "live queries", `shows ${last.length} items, and then ${length}`);
+          last = { length, call: oracle.begin([]) };
+        }
+      } catch (error) {
+        const { name } = error as Error;
+        if (!(error instanceof RaftError) && name !== "QuerySkippedError" && name !== PROCESS_ENDED) throw error;
+      }
+    }
+  }
+
+  /** The receiver refuses some items, and responds to others too late. */
+  async #send(run: Run, id: number, { signal, token }: OutboxContext): Promise<void> {
+    const { random, world } = this;
+    const { aloneSince = world.milliseconds, host, oracle, runtime, sending } = run;
+    const violate = (deed: string) => this.#violate(run, "outbox", `sends item ${id} ${deed}`);
+    const earlier = this.#accepted.get(id);
+    if (run.led?.term !== token) violate(`with the token ${token}, which is not of its term`);
+    // A delayed message may still confirm the lead.
+    if (this.#isLongAgo(host, aloneSince) && !world.settings.faults.has("delay")) violate("while it is cut off");
+    if (earlier?.run === run && earlier.token === token && !earlier.signal.aborted && oracle.state === "equal")
+      violate("twice in one term");
+    if ([...sending].filter(({ aborted }) => !aborted).length >= OUTBOX.concurrency) violate("beyond its concurrency");
+    if (!run.isAlive() || random.oneIn(6)) throw new Error("the receiver is down");
+    const isLate = random.oneIn(12);
+    if (!isLate || random.oneIn(2)) this.#accepted.set(id, { run, signal, token });
+    sending.add(signal);
+    signal.addEventListener("abort", () => sending.has(signal) && !isLate && this.#cutShort(run, id));
+    await sleep(runtime, isLate ? 2 * OUTBOX.timeout : random.below(100));
+    sending.delete(signal);
+    if (!this.#accepted.has(id)) throw new Error("the receiver has not responded");
+    world.probe("items of the outbox sent");
+  }
+
+  /** The end of a term has aborted a `send`. A clean stop of a sound leader must wait for it, unless the disk fails. */
+  #cutShort(run: Run, id: number): void {
+    const { host, replica } = run;
+    const { faults, replicas } = this.world.settings;
+    const mayFail = replicas.isAimed === true || WRITE_FAULTS.some((fault) => faults.has(fault));
+    this.world.probe("items aborted by the end of a term");
+    const isCleanStop = host.up === undefined && replica.operations.hasStopped && run.wasSound === true;
+    if (isCleanStop && host.state === "member" && !mayFail)
+      this.#violate(run, "outbox", `stops cleanly, and does not wait for item ${id}`);
+  }
+
+  /** Whether a member has had the time to notice an event. */
+  #isLongAgo({ resumesAt }: LedgerHost, ms: number): boolean {
+    return this.world.milliseconds > Math.max(ms, resumesAt) + NOTICE_MS;
+  }
+
+  #violate({ host, isAlive }: Run, rule: string, deed: string): void {
+    if (isAlive()) this.world.violate(rule, `member ${host.id} ${deed}`);
+  }
+}

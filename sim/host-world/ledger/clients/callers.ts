@@ -1,0 +1,204 @@
+/** The calls that a program makes at its own replica. Each must end, and the oracle checks what it is told. */
+
+import { encodeData } from "../../../../host/machine/codec.js";
+import { OutcomeUnknownError, RaftError } from "../../../../host/node/errors.js";
+import type { CommandOptions } from "../../../../host/replica/calls/command-options.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
+import type { Incarnation } from "../../kernel/incarnation.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
+import { WRITE_FAULTS } from "../settings.js";
+
+/** The ms after which a client turns to its next call. */
+const CALL_MS = 1000;
+const PATIENT = { timeout: Number.POSITIVE_INFINITY };
+/** The cluster keeps this many sessions, and each start of a member opens one. */
+const MAX_SESSIONS = 64;
+
+/** "ok", "late" if the process has ended or the caller waits no longer, or the name of the error. */
+export type Ending = string;
+
+export class Callers {
+  calls = 0;
+  answered = 0;
+  #hasEvicted = false;
+
+  constructor(private readonly world: LedgerContext) {}
+
+  /** One client. It also calls the members of an earlier cluster, which keep that cluster's promises. */
+  async run(random: Rng, isServing: () => boolean): Promise<void> {
+    const { world } = this;
+    const parity = () => random.pick([undefined, 0, 1]);
+    const actions: ((host: LedgerHost) => Promise<unknown>)[] = [
+      (host) => this.append(host),
+      (host) => this.append(host, world.nextItem(), { timeout: 1 + random.below(200) }),
+      (host) => this.#appendAndAbort(host, random.below(50)),
+      (host) => this.#appendInOrder(host),
+      (host) => this.#appendAndSee(host),
+      (host) => (world.settings.replicas.isApplication ? this.#appendWithKey(host, random) : this.append(host)),
+      (host) => this.read(host, parity()),
+      (host) => (random.oneIn(2) ? this.#watchOnce(host, parity()) : this.#readOwn(host)),
+    ];
+    const evicts = random.oneIn(10);
+    while (isServing()) {
+      const host = random.pick(world.hosts.filter(({ up }) => up !== undefined)) as LedgerHost | undefined;
+      if (host !== undefined) await this.#bounded(random.pick(actions)(host));
+      if (evicts && random.oneIn(50)) this.#evictSessions();
+      await world.sleep(1 + random.below(2 * world.settings.thinking));
+    }
+  }
+
+  append(host: LedgerHost, item = this.world.nextItem(), options: CommandOptions = PATIENT): Promise<Ending> {
+    const name = item % 4 === 0 && host.up?.commands["added"] ? "added" : "append";
+    return this.#bounded(this.#command(host, name, item, options).then(({ ending }) => ending));
+  }
+
+  /** Like {@link append}, but never with the command `added`, which a faulty handler spares. */
+  appendPlainly(host: LedgerHost, item = this.world.nextItem(), key?: string): Promise<Ending> {
+    return this.#bounded(this.#command(host, "append", item, { key }).then(({ ending }) => ending));
+  }
+
+  /** @param local the items that a local query must have; without them, the query is linearizable */
+  read(host: LedgerHost, parity?: number, local?: readonly number[]): Promise<Ending> {
+    const options = { ...PATIENT, consistency: local ? "local" : "linearizable" } as const;
+    return this.#bounded(this.#query(host, parity, local, async ({ queries }) => queries["items"]?.(parity, options)));
+  }
+
+  async #appendAndAbort(host: LedgerHost, ms: number): Promise<void> {
+    const controller = new AbortController();
+    host.after(ms, () => controller.abort());
+    await this.append(host, this.world.nextItem(), { signal: controller.signal });
+  }
+
+  /** Commands take effect in the order of their calls. */
+  async #appendInOrder(host: LedgerHost): Promise<void> {
+    const { oracle } = host;
+    const call = oracle.begin([]);
+    const ends = await Promise.all([1, 2, 3].map(() => this.#command(host, "append", this.world.nextItem(), PATIENT)));
+    const lengths = ends.flatMap(({ ending, value }) => (ending === "ok" ? Number(value) : []));
+    if (oracle.counts(call) && lengths.some((length, at) => length < (lengths[at - 1] ?? 0)))
+      this.world.violate("order", `member ${host.id} runs consecutive calls at the positions ${lengths}`);
+  }
+
+  /** A local query sees its member's own commands. */
+  async #appendAndSee(host: LedgerHost): Promise<void> {
+    const [item, { oracle, up }] = [this.world.nextItem(), host];
+    const call = oracle.begin([]);
+    const isDone = (await this.append(host, item)) === "ok";
+    if (isDone && host.up === up && oracle.counts(call)) await this.read(host, undefined, [item]);
+  }
+
+  /** Even after a restart, unless the disk has lost the member's record of its outcomes. */
+  #readOwn(host: LedgerHost): Promise<Ending> {
+    const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
+    return this.read(host, undefined, this.#mayLoseWrites ? [] : own);
+  }
+
+  /** A live query begins with a current result, also if it shares the work of an earlier one. */
+  #watchOnce(host: LedgerHost, parity: number | undefined): Promise<Ending> {
+    return this.#query(host, parity, undefined, async ({ watch }) => {
+      for await (const items of watch["items"]?.(parity, PATIENT) ?? []) return items;
+      return undefined;
+    });
+  }
+
+  /** The caller repeats a command at any member until it has a result, and once more. Last, it misuses the key. */
+  async #appendWithKey(first: LedgerHost, random: Rng): Promise<void> {
+    const { world } = this;
+    const [item, { oracle }] = [world.nextItem(), first];
+    const [call, key] = [oracle.begin([]), `local-${item}`];
+    for (let [host, results] = [first, 0]; host.oracle === oracle && world.faults.on; ) {
+      const input = results < 2 ? item : world.nextItem();
+      const { ending, error } = await this.#command(host, "append", input, { key, timeout: CALL_MS }, call);
+      if (!oracle.counts(call)) return;
+      if (input !== item && ending === "ok") world.violate("keys", `the key ${key} is accepted for another input`);
+      if (ending === "KeyLimitError" && results > 0) world.violate("keys", `the key ${key} is taken, and then refused`);
+      if (error?.message.includes("no longer has its outcome")) return this.#outcomeLost(host, error);
+      if (ending === "ok") results++;
+      if (input !== item || ending === "KeyLimitError" || ending === "CommandSkippedError") return;
+      await world.sleep(random.below(CALL_MS));
+      host = random.pick(world.members) ?? first;
+    }
+  }
+
+  #outcomeLost({ id, oracle }: LedgerHost, { message }: Error): void {
+    if (this.#mayLoseWrites && this.world.settings.replicas.isDurable)
+      oracle.meet("a failure of the disk takes the outcome of a keyed command");
+    else this.world.violate("keys", `on member ${id}, ${message}`);
+  }
+
+  get #mayLoseWrites(): boolean {
+    return WRITE_FAULTS.some((fault) => this.world.settings.faults.has(fault));
+  }
+
+  /** Stands for the restarts of months. */
+  #evictSessions(): void {
+    const node = this.world.leader()?.node;
+    this.#hasEvicted = true;
+    for (let count = 0; count < MAX_SESSIONS; count++) node?.append(encodeEntry(EntryKind.REGISTER, encodeData("")));
+    this.world.probe("sessions evicted");
+  }
+
+  /** @param call that of the first attempt, for a retry with a key */
+  async #command(host: LedgerHost, name: string, item: number, options: CommandOptions, call = host.oracle.begin()) {
+    const { id, oracle, up } = host;
+    const end = await this.#call(host, `the command with item ${item}`, ({ commands }) =>
+      commands[name]?.(item, options),
+    );
+    const { ending, error, value } = end;
+    if (ending === "ok") oracle.acknowledged(call, id, item, value);
+    const isDefinite = error instanceof RaftError ? error.definite : ending === "CommandSkippedError";
+    if (isDefinite && options.key === undefined) oracle.denied(call, item);
+    if (error instanceof OutcomeUnknownError && options === PATIENT && !this.#mayGiveUp(up as RunningReplica, error))
+      this.world.violate("progress", `member ${id} gives up a command without a time limit: ${error.message}`);
+    return end;
+  }
+
+  /** A command in flight survives elections. It does not survive its replica, or a copy that lacks its result. */
+  #mayGiveUp({ isRemoved, operations }: RunningReplica, { message }: Error): boolean {
+    if (message.includes("lacks its result")) return this.world.settings.replicas.isDurable || this.#hasEvicted;
+    return operations.hasStopped || isRemoved || operations.standing.name === "wrong";
+  }
+
+  async #query(
+    host: LedgerHost,
+    parity: number | undefined,
+    local: readonly number[] | undefined,
+    ask: (replica: RunningReplica) => Promise<unknown>,
+  ): Promise<Ending> {
+    const { id, oracle } = host;
+    const call = oracle.begin(local);
+    const { ending, value } = await this.#call(host, "a query", ask);
+    if (value !== undefined) oracle.read(call, id, value as number[], parity);
+    return ending;
+  }
+
+  /** A process that has ended tells its caller nothing. */
+  async #call(host: LedgerHost, what: string, ask: (replica: RunningReplica) => Promise<unknown> | undefined) {
+    const [{ goals }, { id, up }] = [this.world, host];
+    const isAlive = () => (up?.operations.parts.runtime as Incarnation | undefined)?.alive === true;
+    const goal = () => (isAlive() ? `${what} never ends on member ${id}` : undefined);
+    let end: { readonly ending: Ending; readonly value?: unknown; readonly error?: Error } = { ending: "late" };
+    if (up === undefined) return end;
+    this.calls++;
+    goals.add(goal);
+    try {
+      const value = await ask(up);
+      if (isAlive()) end = { ending: "ok", value };
+    } catch (error) {
+      if (isAlive()) end = { ending: (error as Error).name, error: error as Error };
+      if (isAlive() && !(error instanceof RaftError) && !end.ending.endsWith("SkippedError")) throw error;
+    }
+    goals.delete(goal);
+    if (end.ending === "ok") this.answered++;
+    return end;
+  }
+
+  /** The call goes on when its caller has turned to the next one. */
+  async #bounded(call: Promise<unknown>): Promise<Ending> {
+    this.world.spawn(call);
+    const outcome = await this.world.within(CALL_MS, () => call);
+    return outcome.kind === "ok" ? String(outcome.value) : "late";
+  }
+}

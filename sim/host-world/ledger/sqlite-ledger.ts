@@ -1,0 +1,86 @@
+/** The ledger in SQLite, with `migrations` and `strict`. Its file is a real one, so it meets no power failures. */
+
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { defineDurableMachine } from "../../../host/machine/durable.js";
+import type { Machine } from "../../../host/machine/machine.js";
+import { type SqliteDatabase, sqliteStore } from "../../../host/machine/sqlite/store.js";
+import { ExpectedSchemas } from "../../../host/replica/upgrades/expected-schemas.js";
+import { baseOf, emptyLedger, handlersOf, type Ledger, type LedgerProgram, withoutSources } from "./machine.js";
+
+interface Database extends SqliteDatabase {
+  prepare(sql: string): { get(): unknown; run(...parameters: unknown[]): unknown };
+}
+export type SqliteDriver = new (file: string) => Database;
+type Handler = (ledger: Ledger, ...rest: never[]) => unknown;
+
+const TABLES = `CREATE TABLE items (item INTEGER NOT NULL); CREATE TABLE ledger (shape INTEGER, rest TEXT);
+  INSERT INTO ledger VALUES (1, '${JSON.stringify(emptyLedger(1))}')`;
+const READ = `SELECT json_set(rest, '$.shape', shape, '$.items',
+  json((SELECT json_group_array(item) FROM (SELECT item FROM items ORDER BY rowid)))) AS text FROM ledger`;
+
+/** By version, because reading a schema takes a database of its own. */
+const schemas = new Map<string, Promise<ExpectedSchemas>>();
+
+/**
+ * The driver of this Node, or else better-sqlite3 from the working directory. A clone has it in build/runtimes/.
+ * @returns undefined if there is none
+ */
+export function findSqliteDriver(): SqliteDriver | undefined {
+  const require = createRequire(join(process.cwd(), "build/runtimes/package.json"));
+  // Before 22.16, `node:sqlite` cannot tell whether a transaction is open.
+  if (process.versions.node.localeCompare("22.16", "en", { numeric: true }) > 0)
+    return require("node:sqlite").DatabaseSync;
+  try {
+    return require("better-sqlite3");
+  } catch {
+    return undefined;
+  }
+}
+
+export function readLedger(db: unknown): Ledger {
+  return JSON.parse(((db as Database).prepare(READ).get() as { text: string }).text);
+}
+
+export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Machine {
+  const { commands, due, queries } = handlersOf(program);
+  const step = (_: unknown, at: number) => `ALTER TABLE items ADD v${at + 2}; UPDATE ledger SET shape = shape + 1`;
+  const machine = defineDurableMachine({
+    ...baseOf(program, (earlier) => sqliteLedger(earlier, Driver)),
+    ...sqliteStore((file) => new Driver(file)),
+    atomic: true,
+    strict: true,
+    migrations: [TABLES, ...Array.from({ length: program.version - 1 }, step)],
+    commands: withoutSources(onDatabase(commands, true)),
+    queries: onDatabase(queries, false),
+    due: onDatabase(due, false) as Record<string, () => undefined>,
+  }) as Machine;
+  const migrate: Machine["migrate"] = (db, ...rest) => {
+    const migrated = machine.migrate?.(db, ...rest);
+    void program.onMigrated?.(readLedger(db));
+    return migrated;
+  };
+  return { ...machine, migrate };
+}
+
+export function schemasOf(machine: Machine): Promise<ExpectedSchemas> {
+  const key = `${machine.version} ${machine.previous?.version}`;
+  const reading = schemas.get(key) ?? ExpectedSchemas.read(machine, async () => undefined);
+  schemas.set(key, reading);
+  return reading;
+}
+
+/** Gives each handler the ledger from the database, and stores what a command has changed. */
+function onDatabase(handlers: object, isCommand: boolean): Record<string, (db: Database, input: never) => unknown> {
+  const wrap =
+    (handler: Handler) =>
+    (db: Database, ...rest: never[]) => {
+      const ledger = readLedger(db);
+      const { length } = ledger.items;
+      const result = handler(ledger, ...rest);
+      for (const item of ledger.items.slice(length)) db.prepare("INSERT INTO items (item) VALUES (?)").run(item);
+      if (isCommand) db.prepare("UPDATE ledger SET rest = ?").run(JSON.stringify({ ...ledger, items: [] }));
+      return result;
+    };
+  return Object.fromEntries(Object.entries(handlers).map(([name, handler]) => [name, wrap(handler)]));
+}

@@ -1,0 +1,92 @@
+/** The steps of a member at which faults are aimed: its writes, its store's work, its proposals and its requests. */
+
+import type { StateStore } from "../../../host/machine/machine.js";
+import type { Facts } from "../../../host/member/directory/replica-record.js";
+import { RECORD_FILE } from "../../../host/member/directory/replica-record.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import { EntryKind, kindOfEntry } from "../../../host/replica/state/entry.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
+import { isPartial } from "../../../host/storage/fs/snapshot-names.js";
+import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
+import type { ProcessWatcher } from "../replicas/context.js";
+import type { Aims } from "./aims.js";
+import type { LedgerHost } from "./host.js";
+
+const REQUESTS = new Map<number, string>([
+  [RequestKind.STATE, "a piece of a copy"],
+  [RequestKind.REHEARSE, "the request for a rehearsal"],
+  [RequestKind.JOIN, "the request to join"],
+  [RequestKind.LEAVE, "the request to leave"],
+]);
+const ENTRIES = new Map<number, string>([
+  [EntryKind.ACTIVATE, "the entry of an activation"],
+  [EntryKind.REGISTER, "the entry of a timer's session"],
+]);
+
+/** The facts that many tasks write. Each group is one kind of step, which leaves more aims for the rarer kinds. */
+const ROUTINE_FACTS = {
+  "the roster": ["storages", "hasLog", "identity", "advertised", "minLeaderIndex", "formerMembers", undefined],
+  "the program": ["program", "activation", "versionEntries", "bundles"],
+};
+
+/** The steps of one process. */
+export class Steps implements ProcessWatcher {
+  /** For each write of the record that has yet to begin, the first fact that it changes. */
+  readonly #changed: (string | undefined)[] = [];
+
+  constructor(
+    private readonly aims: Aims,
+    private readonly host: LedgerHost,
+  ) {}
+
+  /** The sync of a new record or snapshot is a step. */
+  watchDisk(disk: FileSystem): void {
+    const open = disk.open.bind(disk);
+    disk.open = (path, mode) => {
+      const [file, name] = [open(path, mode), path.slice(path.lastIndexOf("/") + 1)];
+      if (mode !== "create" || !(isPartial(name) || name.startsWith(RECORD_FILE))) return file;
+      const step = isPartial(name) ? "the write of a snapshot" : `the record of ${nameOf(this.#changed.shift())}`;
+      const sync = file.sync.bind(file);
+      file.sync = () => this.aims.pass(this.host, step)?.then(sync) ?? sync();
+      return file;
+    };
+  }
+
+  watchStore(store: StateStore): void {
+    const [restore, snapshot] = [store.restore.bind(store), store.snapshot.bind(store)];
+    const pass = (step: string) => this.aims.pass(this.host, step, true);
+    store.restore = (pieces) => pass("the store's restore")?.then(() => restore(pieces)) ?? restore(pieces);
+    store.snapshot = async function* (resume) {
+      await pass("the store's snapshot");
+      yield* snapshot(resume);
+    };
+  }
+
+  watchReplica({ node, operations }: RunningReplica): void {
+    const { record } = operations.parts;
+    const mark = (step: string | undefined) => step && this.aims.mark(this.host, step);
+    before(record, "update", (change: Partial<Facts>) => this.#changed.push(Object.keys(change)[0]));
+    before(node, "propose", (entry: Uint8Array) => mark(ENTRIES.get(kindOfEntry(entry) ?? 0)));
+    before(node, "addMember", () => mark("the entry of a new member"));
+    before(node, "removeMember", () => mark("the entry of a removal"));
+    before(node, "reconfigure", () => mark("the entry of a replacement"));
+    before(node.requests, "request", (_: number, kind: number) => mark(REQUESTS.get(kind)));
+  }
+}
+
+function nameOf(fact: string | undefined): string | undefined {
+  return Object.entries(ROUTINE_FACTS).find(([, facts]) => facts.includes(fact as string))?.[0] ?? fact;
+}
+
+/** Calls a listener before each call of an object's method. */
+export function before<Name extends string, Parameters extends unknown[]>(
+  object: Record<Name, (...parameters: never[]) => unknown>,
+  name: Name,
+  listener: (...parameters: Parameters) => unknown,
+): void {
+  const method = object[name];
+  object[name] = (...parameters) => {
+    listener(...(parameters as unknown[] as Parameters));
+    return method.apply(object, parameters);
+  };
+}

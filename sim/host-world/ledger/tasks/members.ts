@@ -1,0 +1,93 @@
+/** The operator adds, removes and replaces members, whatever else goes on. The cluster ends with its former size. */
+
+import { StoppedError } from "../../../../host/node/errors.js";
+import type { LedgerHost } from "../host.js";
+import type { Task } from "./task.js";
+
+/** The ms that a request may take, and the longest pause between two changes. */
+const REQUEST_MS = 2000;
+const MAX_PAUSE_MS = 2000;
+
+export const CHANGES = ["new member", "removed member", "lost member", "lost member"] as const;
+
+export class Members {
+  /** It rises at the beginning and at the end of each task. */
+  #changes = 0;
+  #tasks = 0;
+  /** One member departs at a time, so that a majority remains. */
+  #isDeparting = false;
+
+  get isChanging(): boolean {
+    return this.#tasks > 0;
+  }
+
+  watch(): () => boolean {
+    const changes = this.#changes;
+    return () => this.#changes === changes && !this.isChanging;
+  }
+
+  /** @param host the member that goes */
+  async change(task: Task, change: string, host: LedgerHost): Promise<void> {
+    this.#changes++;
+    this.#tasks++;
+    const pause = () => task.world.sleep(task.random.below(MAX_PAUSE_MS));
+    if (change === "new member") await this.#add(task).then(pause);
+    await task.until("the departure of another member", () => !this.#isDeparting);
+    this.#isDeparting = true;
+    const leaving = task.joined.includes(host) ? host : task.pickMember();
+    const isLost = leaving.isLost || (change === "lost member" && task.joined.length > 2);
+    const isLast = task.joined.length < 3 && change !== "new member";
+    if (isLost) this.#lose(task, leaving);
+    else if (isLast) await this.#add(task);
+    const hasSuccessor = isLost && !task.random.oneIn(3);
+    await (hasSuccessor ? this.#add(task, leaving) : this.#remove(task, leaving));
+    if (change !== "new member" && !hasSuccessor && (isLost || !isLast)) await pause().then(() => this.#add(task));
+    this.#isDeparting = false;
+    task.world.probe(hasSuccessor ? "successors of lost members" : "members replaced");
+    this.#tasks--;
+    this.#changes++;
+  }
+
+  #lose(task: Task, host: LedgerHost): void {
+    task.report("membership", `member ${host.id} is lost`);
+    host.isLost = true;
+    host.retire();
+  }
+
+  /** The operator takes a start that succeeds for the end of the change, unless an error has said otherwise. */
+  async #add(task: Task, replaced?: LedgerHost): Promise<void> {
+    const { world } = task;
+    // A durable store has outlived the code that wrote it, so the new member's code may compute the old log otherwise.
+    const last = Math.min(...world.members.map(({ storedAt }) => storedAt));
+    const host = world.addHost();
+    if (world.settings.replicas.bundles === undefined) host.drifts.push({ first: 0, last, changesOutcomes: false });
+    task.report("membership", `member ${host.id} joins${replaced ? `, in place of member ${replaced.id}` : ""}`);
+    host.replaces = replaced?.id;
+    host.boot();
+    await task.until(`member ${host.id} to join`, () => host.hasJoined);
+    if (replaced && host.told.some((text) => text.includes("has not replaced"))) await this.#remove(task, replaced);
+  }
+
+  /** The member leaves, or the leader removes it. */
+  async #remove(task: Task, host: LedgerHost): Promise<void> {
+    const { world } = task;
+    const { id } = host;
+    const remove = async () => {
+      try {
+        if (host.up !== undefined && id % 2 === 0) return await host.up.leave();
+      } catch (error) {
+        if (!(error instanceof StoppedError)) throw error;
+      }
+      await world.leader()?.node.removeMember(id);
+    };
+    if (!host.isLost) host.state = "leaving";
+    task.report("membership", `member ${id} is removed`);
+    await task.until(`the removal of member ${id}`, async () => {
+      const configuration = world.leader()?.node.configuration();
+      if (configuration?.members.some((member) => member.id === id) === false)
+        return !configuration.pending && !configuration.joint;
+      return void (await world.within(REQUEST_MS, remove));
+    });
+    host.retire();
+  }
+}

@@ -1,0 +1,82 @@
+/** Things that happen to a member's computer: another address, an empty volume, a wrong program, or a wrong clock. */
+
+import { DIRECTORY } from "../../disk/directory.js";
+import { MixUps, OTHER_ID, OTHER_MACHINE } from "../../disk/mix-ups.js";
+import { Mount } from "../../disk/mount.js";
+import { type LedgerHost, memberOf } from "../host.js";
+import { plainLedger } from "../machine.js";
+import { takeBackup } from "./disasters.js";
+import type { Task } from "./task.js";
+
+/** The ms for which a mishap lasts. */
+const VISIT_MS = 2000;
+const YEAR_MS = 365 * 86_400_000;
+
+/** One member, or all, restart at new addresses. Only their own settings change. */
+export async function move(task: Task): Promise<void> {
+  const { random, world } = task;
+  const hosts = random.oneIn(2) ? world.members : [task.pickMember()];
+  task.report("move", `members ${hosts.map(({ id }) => id).join(", ")} get new addresses`);
+  for (const host of hosts) host.address = `moved:${world.nextItem()}`;
+  for (const host of hosts) {
+    // The new list names all that move. Nothing else would lead a founder to the members that joined.
+    const ids = host.listed && [...new Set([...host.listed, ...hosts].map(({ id }) => id))];
+    host.listed = ids?.map((id) => memberOf(world.hosts[id - 1] as LedgerHost));
+    host.end("kill");
+  }
+  world.probe(hosts.length > 1 ? "clusters of replicas moved" : "replicas moved");
+}
+
+/**
+ * A member returns with an empty volume and its old settings.
+ * @returns that member, which needs a successor
+ */
+export async function emptyVolume(task: Task): Promise<LedgerHost | undefined> {
+  const host = task.pickMember();
+  // A member that lists only itself has nobody to ask.
+  if (task.joined.length < 3 || host.listed?.length === 1) return undefined;
+  task.report("log-loss", `member ${host.id} returns with an empty volume`);
+  host.wipe();
+  host.isEmptied = true;
+  await task.world.sleep(VISIT_MS);
+  host.isLost = true;
+  return host;
+}
+
+/** A member is stopped, and other programs get its directory and its backup. */
+export async function mixUp(task: Task): Promise<void> {
+  const { world } = task;
+  const host = task.pickMember();
+  const taken = await world.within(VISIT_MS, async () => takeBackup(host));
+  const { isDurable } = world.settings.replicas;
+  const ledger = plainLedger({ version: 1, ...world.traits, drifts: [], isEdited: () => false, onMigrated: undefined });
+  const owners = [
+    undefined,
+    { machine: OTHER_MACHINE.name, isDurable },
+    { machine: ledger.name, isDurable: !isDurable },
+  ];
+  task.report("mix-up", `other programs get the directory and a backup of member ${host.id}`);
+  host.end("kill");
+  host.tool = async (incarnation) => {
+    const mixUps = new MixUps(world, host.volume, { incarnation, fileSystem: new Mount(host.volume, incarnation) });
+    await mixUps.startReplica(DIRECTORY, OTHER_MACHINE, host.id);
+    await mixUps.startReplica(DIRECTORY, ledger, OTHER_ID);
+    await mixUps.recoverAsAnother(DIRECTORY);
+    if (taken.kind === "ok" && taken.value !== undefined)
+      await mixUps.restore(taken.value.info, taken.value.pieces(), owners);
+  };
+}
+
+/** The clock of one member is a year ahead for a while, or behind. */
+export async function stepClock(task: Task): Promise<void> {
+  const { random, world } = task;
+  const host = task.pickMember();
+  // Of two clocks, the earlier one counts.
+  const isBehind = task.joined.length > 3 && random.oneIn(2);
+  if (task.joined.length < 3) return;
+  task.report("clock", `the clock of member ${host.id} is a year ${isBehind ? "behind" : "ahead"}`);
+  host.skew = isBehind ? -YEAR_MS : YEAR_MS;
+  await world.sleep(VISIT_MS);
+  host.skew = 0;
+  await world.sleep(VISIT_MS);
+}

@@ -1,0 +1,145 @@
+/** The operator mends members that differ. If they can see the difference, only their notice prompts a resync. */
+
+import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
+import type { Limit, View } from "../oracle.js";
+import type { Task } from "./task.js";
+
+/** The ms that a request may take, and for which the operator looks for a moment to compare the members. */
+const REQUEST_MS = 2000;
+
+interface Plan {
+  /** The source of the first order. */
+  readonly source?: LedgerHost | undefined;
+  /** A member that cannot be the source. */
+  readonly unfit?: LedgerHost | undefined;
+  /** The kind of notice that the first order waits for. By default, any alarm will do. */
+  readonly notice?: string;
+  /** Whether the members differ in no outcome, so that only a digest can show it. */
+  readonly isSilent?: boolean;
+  /** Whether members that are equal need no resync. Otherwise their files may still bring the difference back. */
+  readonly mayBeOver?: boolean;
+  /** Whether the first order must keep every acknowledged command. */
+  readonly keeps?: boolean;
+}
+
+/** Resolves when the members are equal and ready. */
+export async function mend(task: Task, plan: Plan): Promise<void> {
+  const { world } = task;
+  const { oracle } = world;
+  const isBlind = world.canWait && !world.traits.hasDigest;
+  let limit: Limit | undefined = isBlind && plan.isSilent ? "members without a digest differ unnoticed" : undefined;
+  let { keeps = false } = plan;
+  for (let round = 0; ; round++) {
+    const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
+    if (areEqual && (round > 0 || plan.mayBeOver)) break;
+    if (round > 0) world.probe("resyncs repeated");
+    const { joined } = task;
+    keeps &&= round === 0 && !oracle.told.has(LEADERS_SNAPSHOT);
+    oracle.told.clear();
+    const source = await resync(task, round === 0 ? plan.source : undefined, plan.unfit);
+    const hasSnapshot = oracle.told.has(LEADERS_SNAPSHOT);
+    const hasSpread = hasSnapshot || world.members.some((host) => !joined.includes(host));
+    limit = isBlind && hasSpread ? "a source or a joiner gets the leader's state during a resync" : undefined;
+    keeps &&= source === plan.source && source.state === "member" && !hasSnapshot;
+  }
+  const isCalm = ({ up }: LedgerHost) => up?.isReady === true && !up.operations.seesDifference;
+  await task.until("the end of the alarm", async () => {
+    await tend(task);
+    const isLeaving = world.hosts.some(({ state }) => state === "leaving");
+    return !isLeaving && world.members.every(isCalm) && oracle.areEqual(world.members);
+  });
+  oracle.settle(task.pickMember().view as View, !keeps);
+}
+
+/** Some members may have finished a command that others skip. The operator then keeps or drops it. */
+export async function settleSkip(task: Task, index: number): Promise<void> {
+  const { random, world } = task;
+  const { oracle } = world;
+  const isPast = ({ up }: LedgerHost) => up !== undefined && up.operations.appliedIndex >= index;
+  await task.until("all members to pass the command", () => oracle.state === "disputed" || world.members.every(isPast));
+  if (oracle.state === "exposed") return oracle.settle();
+  const finishers = () => world.members.filter((host) => oracle.hasFinished(host, index));
+  const before = new Map(finishers().map((host) => [host, host.told.length]));
+  await task.until("the return of all members", () => world.members.every(isPast) || oracle.isNamed);
+  await world.sleep(random.below(REQUEST_MS));
+  const [finisher] = finishers();
+  for (const [host, told] of before) {
+    if (host.state !== "member" || finishers().includes(host)) continue;
+    if (host.told.slice(told).includes("state-needed"))
+      world.violate("kept or given up", `member ${host.id} has dropped the command at index ${index} by itself`);
+  }
+  if (finisher === undefined) oracle.meet("a member forgets a command that the others have skipped");
+  const keeps = finisher !== undefined && random.oneIn(2);
+  const source = keeps ? finisher : world.members.find((host) => host.hasJoined && !finishers().includes(host));
+  await mend(task, { source, keeps, ...(finisher && { notice: "skip-differs" }) });
+  world.probe(keeps ? "disputed commands kept" : "disputed commands dropped");
+}
+
+/**
+ * Runs `metalraft resync`.
+ * @returns whether the order was given
+ */
+export async function order({ world }: Task, source: LedgerHost, through: LedgerHost): Promise<boolean> {
+  const outcome = await world.within(REQUEST_MS, async () => through.up?.operations.resync(source.id, REQUEST_MS));
+  const isGiven = outcome.kind === "ok" && outcome.value !== undefined;
+  if (isGiven) world.log(`a resync from member ${source.id} is ordered through member ${through.id}`);
+  return isGiven;
+}
+
+/** The source of the order that all these members have completed; undefined if there is none. */
+export function completedSource(hosts: readonly LedgerHost[]): number | undefined {
+  const orders = hosts.map(({ up }) => (up?.leader ? up.operations.parts.record.facts.resync : undefined));
+  const isDone = orders.every((each, at) => {
+    const isSame = each?.number === orders[0]?.number && each?.from === orders[0]?.from;
+    return isSame && each?.unsaved.includes(hosts[at]?.id ?? 0) === false;
+  });
+  return isDone ? orders[0]?.from : undefined;
+}
+
+/** @returns the source of the last order */
+async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost> {
+  const { random, world } = task;
+  const isFit = (host: LedgerHost) => host.state === "member" && (host !== unfit || task.joined.length === 1);
+  let source = preferred as LedgerHost;
+  await task.until("a member to take the order of a resync", async () => {
+    await tend(task);
+    source = preferred !== undefined && isFit(preferred) ? preferred : random.pick(task.joined.filter(isFit));
+    return order(task, source, task.pickMember());
+  });
+  // If the source is lost, the operator chooses another one, or only removes it.
+  const reorders = random.oneIn(2);
+  const isUseless = () => (source.state !== "member" && reorders) || source.up?.unreadyReason?.includes("previous");
+  await task.until("the end of a resync", async () => {
+    await tend(task);
+    return completedSource(world.members) !== undefined || isUseless();
+  });
+  return completedSource(world.members) === undefined ? resync(task, undefined, unfit) : source;
+}
+
+/**
+ * @param limit the reason for which no notice may come
+ * @returns whether the members are equal
+ */
+async function awaitNotice(task: Task, kind: string | undefined, limit: Limit | undefined): Promise<boolean> {
+  const { oracle } = task.world;
+  const what = `a notice ${kind ?? "that the members differ"}`;
+  let areEqual: boolean | undefined;
+  const compare = () => {
+    areEqual = oracle.areEqual(task.world.members);
+    return areEqual !== undefined;
+  };
+  await task.until(what, async () => {
+    await tend(task);
+    await task.until(what, compare, REQUEST_MS);
+    if (areEqual || (kind === undefined ? oracle.isNamed : oracle.told.has(kind))) return true;
+    if (areEqual === false && limit !== undefined) oracle.meet(limit);
+    return areEqual === false && limit !== undefined;
+  });
+  return areEqual === true;
+}
+
+/** Restarts a member that asks for it. Now and then the leader compares the states, as it does every 30 s. */
+async function tend({ random, world }: Task): Promise<void> {
+  for (const host of world.members) if (host.up?.unreadyReason?.includes("serves no calls")) host.stop();
+  if (random.oneIn(10)) await world.within(REQUEST_MS, async () => world.leader()?.node.compareStates());
+}

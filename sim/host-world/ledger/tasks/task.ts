@@ -1,0 +1,81 @@
+/** One task of the operator, and the means that all tasks share. Members may come, go and crash at any of its waits. */
+
+import type { Rng } from "../../kernel/rng.js";
+import type { Callers } from "../clients/callers.js";
+import type { LedgerContext, LedgerHost } from "../host.js";
+import type { LedgerCode } from "../machine.js";
+
+/** The ms between two looks. */
+export const POLL_MS = 100;
+/** The ms for which a roll-out waits for one member. */
+const START_MS = 3000;
+
+export class Task {
+  /** The event that the operator waits for, for the report of a task that never ends. */
+  waitsFor = "nothing";
+
+  constructor(
+    readonly name: string,
+    readonly world: LedgerContext,
+    readonly callers: Callers,
+    public random: Rng,
+  ) {}
+
+  /** The members whose start has succeeded at least once. */
+  get joined(): LedgerHost[] {
+    return this.world.members.filter(({ hasJoined }) => hasJoined);
+  }
+
+  pickMember(): LedgerHost {
+    return this.random.pick(this.joined);
+  }
+
+  /** Counts the task among the faults, and adds it to the story. */
+  report(fault: Parameters<LedgerContext["faults"]["count"]>[0], what: string): void {
+    this.world.faults.count(fault, () => what);
+    this.world.log(what);
+  }
+
+  /** @returns false if the time has passed first */
+  async until(what: string, isMet: () => unknown, ms = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const { world } = this;
+    for (const end = world.milliseconds + ms; world.milliseconds < end; await world.sleep(POLL_MS)) {
+      this.waitsFor = what;
+      if (await isMet()) return true;
+    }
+    return false;
+  }
+
+  /** Restarts members with a release, one after the other. A member that is still joining needs the active one. */
+  async roll(code: LedgerCode, hosts: readonly LedgerHost[] = this.joined): Promise<void> {
+    for (const host of hosts) {
+      host.code = code;
+      if (host.up === undefined || this.random.oneIn(4)) host.end("kill");
+      else host.stop();
+      await this.until(
+        `the start of member ${host.id}`,
+        () => host.up !== undefined || host.state !== "member",
+        START_MS,
+      );
+    }
+  }
+
+  /** Gives a release to all members, also to those that join meanwhile, until something has happened. */
+  async rollOut(code: LedgerCode, what: string, isMet: () => boolean): Promise<void> {
+    await this.until(what, async () => {
+      await this.roll(
+        code,
+        this.joined.filter((host) => host.code !== code),
+      );
+      return isMet();
+    });
+  }
+
+  /** Rolls a release out, and waits until it is active. */
+  async deploy(code: LedgerCode): Promise<void> {
+    const { world } = this;
+    const isActive = ({ running, up }: LedgerHost) => running === code && up?.operations.isReleaseActive;
+    await this.rollOut(code, "the activation of its release", () => world.members.every(isActive));
+    world.code = code;
+  }
+}
