@@ -65,7 +65,7 @@ jobs:
           - { parts: firmware spec vitest --shard=3/3, node: 26 }
           - { parts: wamr firmware firmware-c fuzz-targets guide upgrade }
           - { parts: campaign etcd kubernetes windows frameworks tsc }
-          - { parts: runtimes package site explorer wine arm64 power-cuts }
+          - { parts: runtimes replicas package site explorer wine arm64 power-cuts }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container:
@@ -94,3 +94,20 @@ jobs:
         with:
           name: timings-${{ strategy.job-index }}
           path: build/timings/
+
+  # Each night has seeds of its own. A failure prints the command that repeats it.
+  replicas:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm run sim -- --host --replicas --campaign --minutes 60 --jobs 4 --share $((GITHUB_RUN_NUMBER % 100000))
+      - uses: actions/upload-artifact@v7
+        if: ${{ failure() }}
+        with:
+          name: replica-failures
+          path: sim-failures/

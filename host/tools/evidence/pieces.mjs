@@ -30,6 +30,12 @@ const MUTANTS = "host/tools/mutants.mjs";
 /** @param {string} text */
 const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
 
+const ABOUT_REPLICAS =
+  "The workers share 60 minutes. [The simulators](../reference/simulators.md#replicas) describes the tasks, the " +
+  "disturbances and the rules, and " +
+  "[what the world leaves out](../reference/simulators.md#what-the-world-leaves-out). " +
+  "The lines that begin with `limit` count how often a run has met a documented limit.";
+
 /** The runs that are checked against the specification. */
 const TRACES = [
   "--seed 7 --nodes 3 --steps 400",
@@ -87,6 +93,16 @@ export const PIECES = [
         lines.push(await run(`tlc-${i}`, ["host/tools/tlc.mjs", "--trace", file]));
       }
       return block(lines.join(""));
+    },
+  },
+  {
+    name: "replicas",
+    title: "A campaign of replicas",
+    isOfCore: false,
+    produce: async ({ jobs, run, scratch }) => {
+      const flags = `--host --replicas --campaign --minutes ${60 / Number(jobs)} --verbose --jobs ${jobs}`.split(" ");
+      const report = await run("replicas", [CLI, "sim", ...flags, "--seed", "1", "--out", `${scratch}/failures`]);
+      return `${ABOUT_REPLICAS}\n\n${block(report)}`;
     },
   },
   {

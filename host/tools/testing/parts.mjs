@@ -244,22 +244,26 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** How many seeds the campaign runs. The largest number reaches every rare path. */
+/** How many seeds the campaigns run. The core's largest number reaches every rare path. */
 const CAMPAIGN_RUNS = { long: 150, all: 6000 };
+const REPLICA_RUNS = { long: 52, all: 400 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
 
 /**
- * Runs the simulator's campaign, with the same seeds on every machine. A broken rule fails it, and in the last tier so
+ * Runs a campaign of a simulator, with the same seeds on every machine. A broken rule fails it, and in the last tier so
  * does a rare path that no seed reaches.
+ * @param {Tier} tier
+ * @param {typeof CAMPAIGN_RUNS} sizes
+ * @param {string[]} world the flags that choose the simulator
  * @returns {Promise<Tally>}
  */
-async function runCampaign(/** @type {Tier} */ tier) {
+async function runCampaign(tier, sizes, ...world) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
-    const runs = tier === "all" ? CAMPAIGN_RUNS.all : CAMPAIGN_RUNS.long;
+    const runs = tier === "all" ? sizes.all : sizes.long;
     const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
-    const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
+    const campaign = ["sim", ...world, "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
     return verdict(status === 0 && isWhole, isWhole ? output : `it did not come to its ${runs} runs:\n${output}`);
@@ -391,7 +395,16 @@ export const PARTS = [
     tier: "long",
     title: "fixed seeds, each with its own mix of faults",
     cores: 2,
-    run: runCampaign,
+    run: (tier) => runCampaign(tier, CAMPAIGN_RUNS),
+  },
+  {
+    name: "replicas",
+    tier: "long",
+    title: "fixed seeds of the replicas' world",
+    cores: 2,
+    // On Node 20, its runs of SQLite need better-sqlite3.
+    missing: runtimesAreMissing,
+    run: (tier) => runCampaign(tier, REPLICA_RUNS, "--host", "--replicas"),
   },
   {
     name: "frameworks",

@@ -56,7 +56,7 @@ export const CI_LIST = {
   "tests/runtimes/sqlite-strict.test.ts": 25,
   "tests/runtimes/sqlite-drizzle.test.ts": 40,
   "tests/host/replica/upgrades/migration-list.long.test.ts": 35,
-  "tests/host/replica/outbox/world.long.test.ts": 25,
+  replicas: 70,
   "tests/e2e/server/cluster.long.test.ts": 30,
   // The core, in the simulator and under WAMR
   campaign: 20,
