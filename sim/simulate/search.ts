@@ -1,10 +1,10 @@
 /** The runs of one simulation: examples, solo runs and cluster runs. A test and a worker of the command line both use it. */
 
-import { noteCall } from "./checks/coverage.js";
+import { noteCall, noteWarning } from "./checks/coverage.js";
 import { drawPlan, type Plan } from "./cluster/plan.js";
 import { runPlan } from "./cluster/run.js";
 import { explainCluster, reportCluster } from "./cluster/shrink.js";
-import { realTime, yieldToEventLoop } from "./environment/real-time.js";
+import { realTime, startStopwatch, yieldToEventLoop } from "./environment/real-time.js";
 import { intercepted } from "./environment/sources.js";
 import { noteInvalidCall, readExamples } from "./examples.js";
 import { type Failure, failureOf } from "./failure.js";
@@ -13,14 +13,14 @@ import type { FailedRun } from "./report.js";
 import { SoloSearch } from "./solo/search.js";
 import { addSummary, countOutcome, emptySummary, type SimulationSummary } from "./summary.js";
 
-/** The unit of solo runs. */
-const SHARE = { cost: 10_000, ms: 125 };
+/** The unit of solo runs. The cost decides, so a seed gives the same search everywhere. The CPU time only bounds very slow handlers. */
+const SHARE = { cost: 10_000, ms: 1000 };
+/** A call takes longer in some kinds of machines. Their shares cost less, so that a usual one needs about half the time. */
+const SHARE_COSTS = { inMemory: SHARE.cost, wasm: 4000, sqlite: 7000, durable: SHARE.cost };
 /** These are spent before the first cluster run. Of a budget of time, they take at most half. */
 const EARLY_SHARES = 20;
-/** Solo runs find the bugs of logic. Only a program or an upgrade depends much on the faults of a cluster. */
+/** Solo runs find the bugs of logic. Only a program, an upgrade or a store of the user depends much on the faults of a cluster. */
 export const DEFAULT_RUNS = { sqlite: 1, few: 2, many: 20 };
-/** The user has written nothing of SQLite's store, so the time of a second cluster run is better spent on solo runs. */
-const SQLITE_SHARE = { cost: 20_000, ms: 180 };
 /** For each further cluster run that the user asks for. */
 const SHARES_PER_RUN = 5;
 /** If only time limits a simulation, solo runs get so many times the time of cluster runs. */
@@ -31,6 +31,8 @@ const MIN_SOLO_COMMANDS = { inMemory: 10_000, wasm: 1500, sqlite: 1000, durable:
 const MIN_SQLITE_COMMANDS_IF_CUT_SHORT = 2000;
 /** With an upgrade, most of the time goes to comparisons, so a usual search has so many times fewer commands. */
 const UPGRADE_SLOWDOWN = 4;
+const CUT_SHORT =
+  "the search was too short, because its limit of CPU time ended it. A faster computer tries more calls, and may find more bugs. Make the commands and invariants faster and the state smaller, or set the option seconds";
 
 /** The limits that the user has given. */
 export interface Limits {
@@ -43,6 +45,8 @@ export class Search {
   readonly #solo: SoloSearch;
   #clusterRuns = 0;
   #lastClusterMs = 0;
+  /** The time that earlier solo searches have left over. A single long run can cost more than a share. */
+  #spareMs = 0;
 
   static async start(simulation: Simulation, limits: Limits): Promise<Search> {
     const search = new Search(simulation, limits);
@@ -105,27 +109,39 @@ export class Search {
   #soloBudget(run: number): typeof SHARE | undefined {
     const { deadline, runs } = this.limits;
     if (runs !== undefined) return run > DEFAULT_RUNS.few ? this.#shares(SHARES_PER_RUN) : undefined;
-    if (!Number.isFinite(deadline)) return run > DEFAULT_RUNS.many ? SHARE : undefined;
+    if (!Number.isFinite(deadline)) return run > DEFAULT_RUNS.many ? this.#shares(1) : undefined;
     const ratio = SOLO_TIME_RATIO[this.defaultRuns === DEFAULT_RUNS.many ? "many" : "few"];
     return run > 1 ? { cost: Number.POSITIVE_INFINITY, ms: ratio * this.#lastClusterMs } : undefined;
   }
 
   #minSoloCommands(isCutShort: boolean): number {
     if (isCutShort && this.#solo.isSqlite) return MIN_SQLITE_COMMANDS_IF_CUT_SHORT;
-    const { machine, previous } = this.simulation;
-    const inMemory = "program" in machine ? "wasm" : "inMemory";
-    const kind = this.#solo.isSqlite ? "sqlite" : machine.isDurable === true ? "durable" : inMemory;
-    return MIN_SOLO_COMMANDS[kind] / (previous === undefined ? 1 : UPGRADE_SLOWDOWN);
+    return MIN_SOLO_COMMANDS[this.#kind] / (this.simulation.previous === undefined ? 1 : UPGRADE_SLOWDOWN);
+  }
+
+  get #kind(): keyof typeof SHARE_COSTS {
+    const { machine } = this.simulation;
+    if (machine.isDurable === true) return this.#solo.isSqlite ? "sqlite" : "durable";
+    return "program" in machine ? "wasm" : "inMemory";
   }
 
   #shares(count: number): typeof SHARE {
-    const { cost, ms } = this.defaultRuns === DEFAULT_RUNS.sqlite ? SQLITE_SHARE : SHARE;
-    return { cost: count * cost, ms: count * ms };
+    return { cost: count * SHARE_COSTS[this.#kind], ms: count * SHARE.ms };
   }
 
   async #runSolos(seed: number, budget: typeof SHARE, summary: SimulationSummary): Promise<Failure | undefined> {
-    const ms = Math.min(budget.ms, (this.limits.deadline - realTime()) / 2);
+    const { deadline, runs } = this.limits;
+    const [hasCostLimit, elapsed] = [Number.isFinite(budget.cost), startStopwatch()];
+    const bound = budget.ms + (hasCostLimit ? this.#spareMs : 0);
+    const ms = Math.min(bound, (deadline - realTime()) / 2);
     const found = await this.#inTurn(() => this.#solo.search(seed, { ...budget, ms }, summary));
+    this.#spareMs = Math.max(0, bound - elapsed());
+    if (this.#solo.isLate && hasCostLimit) {
+      summary.isSoloCutShort = true;
+      // With only `seconds`, the user has asked for a search that time ends.
+      if (ms === bound && (runs !== undefined || !Number.isFinite(deadline)))
+        noteWarning(this.simulation.coverage, "short-search", "", CUT_SHORT);
+    }
     return found && failureOf(this.simulation.machine.name, found.seed, found.run);
   }
 

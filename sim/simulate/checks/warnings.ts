@@ -44,7 +44,8 @@ export function warningsOf(coverage: Coverage, summary: SimulationSummary): Warn
   for (const [name, obstacle] of tags)
     if (!calls.has(name)) add("unchecked-tags", `the tags of "${name}" were not checked: ${obstacle}`);
   // More time does not help if a schema refuses every draw.
-  if (summary.soloCommands < coverage.minSoloCommands && ![...coverage.unmet.values()].some(Boolean)) {
+  const isShort = summary.soloCommands < coverage.minSoloCommands && ![...coverage.unmet.values()].some(Boolean);
+  if (isShort && ![...warnings.values()].some(({ code }) => code === "short-search")) {
     const advice = "Raise the option runs or seconds, or make the commands and invariants faster and the state smaller";
     add("short-search", `the search was too short, with only ${summary.soloCommands} solo commands. ${advice}`);
   }

@@ -47,17 +47,13 @@ export function realTime(): number {
 
 /**
  * Measures work. Time in which other processes have the CPU does not count, so a busy computer finds the same bugs.
- * @returns a function that tells whether the work has taken more than so many ms
+ * @returns a function that gives the ms of work so far
  */
-export function startStopwatch(): (ms: number) => boolean {
+export function startStopwatch(): () => number {
   const [start, usage] = [realTime(), process.cpuUsage()];
-  let idle = 0;
-  return (ms) => {
-    // The usage includes other threads, and takes a system call.
-    if (realTime() - start - idle <= ms) return false;
+  return () => {
+    // The usage includes other threads.
     const { system, user } = process.cpuUsage(usage);
-    const used = (system + user) / 1000;
-    idle = Math.max(0, realTime() - start - used);
-    return used > ms;
+    return Math.min(realTime() - start, (system + user) / 1000);
   };
 }

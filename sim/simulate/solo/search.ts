@@ -16,15 +16,15 @@ import { audit, explainSolo, reportSolo } from "./shrink.js";
 import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
 import type { SoloStep } from "./steps.js";
 
-/** The first runs are all compared, within this budget. Later, a variable of the module may have stopped changing. */
-const EARLY = { cost: 20_000, ms: 600 };
+/** The first runs are all compared, within this cost. Later, a variable of the module may have stopped changing. */
+const EARLY_COST = 20_000;
 /** After that, comparisons take at most this part of the cost. */
 const COMPARED_SHARE = 0.4;
 /** Every call of SQLite may depend on the order of rows, and a comparison costs five fast runs. So it covers only the start of some runs. */
 const ROW_ORDER = { share: 0.1, steps: 64 };
 const RUNS_PER_TAG_CHECK = 3;
-/** The first run may exceed the time limit by this factor, so that the seed of a failure repeats it on a slower computer. */
-const FIRST_RUN_GRACE = 5;
+/** A compared run takes its steps at least so many times, and only the first time can be cut short. */
+const PASSES_PER_COMPARISON = 3;
 
 /** The first errors of each kind are checked for a change of the state, and later ones ever more rarely. */
 const WATCHED_ERRORS = 4;
@@ -41,7 +41,8 @@ export class SoloSearch {
   /** A fast run with real files has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #isolated: IsolatedMembers | undefined;
-  #isEarly = true;
+  /** Set when the time limit has ended a run or the search. */
+  #isLate = false;
   #runs = 0;
   #cost = 0;
   #comparedCost = 0;
@@ -79,9 +80,14 @@ export class SoloSearch {
     return result.finding && reportSolo(this.simulation, result);
   }
 
+  /** Whether time, and not cost, has ended the last search. */
+  get isLate(): boolean {
+    return this.#isLate;
+  }
+
   /**
    * @param seed also that of the first run
-   * @param budget `cost` decides, so the runs are the same everywhere; `ms` only bounds a slow machine
+   * @param budget `ms` can end the search, but changes no decision before that. So the runs are the same everywhere.
    */
   async search(
     seed: number,
@@ -90,22 +96,27 @@ export class SoloSearch {
   ): Promise<{ readonly seed: number; readonly run: FailedRun } | undefined> {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
-    const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
+    const [seeds, elapsed, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
+    this.#isLate = false;
     for (let next = seed; ; next = seeds.next()) {
-      this.#isEarly &&= this.#cost < EARLY.cost && !this.isSqlite && !exceeds(EARLY.ms);
-      const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
-      const run = await this.#try(next, () => exceeds(limit), totals);
+      const start = elapsed();
+      const limit = start + (budget.ms - start) / (this.#mode === "fast" ? 1 : PASSES_PER_COMPARISON);
+      const run = await this.#try(next, () => (this.#isLate ||= elapsed() > limit), totals);
       if (run !== undefined) return { seed: next, run };
       if (!hasCalls || this.#cost >= end) break;
-      if (!exceeds(budget.ms)) continue;
-      totals.isSoloCutShort ||= Number.isFinite(budget.cost);
-      break;
+      this.#isLate ||= elapsed() > budget.ms;
+      if (this.#isLate) break;
     }
     const found = await this.#isolated?.check();
     if (found === undefined) return undefined;
     const { calls, finding } = found;
     const description = describeSolo(this.simulation, await audit(this.simulation, calls), 2);
     return { seed: found.seed, run: { ...description, finding, isCutShort: calls.length > 2 } };
+  }
+
+  get #mode(): Mode {
+    if (this.#needsAudits) return "audit";
+    return this.#cost < EARLY_COST && !this.isSqlite ? "compared" : "fast";
   }
 
   async #try(seed: number, isLate: () => boolean, totals: SimulationSummary): Promise<FailedRun | undefined> {
@@ -115,7 +126,7 @@ export class SoloSearch {
       const start = await this.#run(new DrawnSteps(simulation, seed, (steps) => steps >= ROW_ORDER.steps), "compared");
       if (start.finding !== undefined) return explainSolo(simulation, start, "compared");
     }
-    let mode: Mode = this.#needsAudits ? "audit" : this.#isEarly ? "compared" : "fast";
+    let mode = this.#mode;
     let result = await this.#run(
       new DrawnSteps(simulation, seed, isLate, this.#runs++ % RUNS_PER_TAG_CHECK !== 0),
       mode,

@@ -75,11 +75,11 @@ async function noteOfLateTimer(simulation: Simulation, { finding, steps }: SoloR
 
 async function shrink(simulation: Simulation, failed: SoloResult, mode: Mode) {
   const shrinker = new SoloShrinker(candidateOf(failed), { maxCost: MAX_COST, maxPaired: MAX_PAIRED });
-  const exceeds = startStopwatch();
+  const elapsed = startStopwatch();
   await runSearchAsync(shrinker.search(), async ({ steps }) => {
     // A generator may throw for a past that only shrinking makes.
     const result = await runSolo(simulation, new ListedSteps(steps), mode).catch(() => undefined);
-    const cost = exceeds(MAX_MS) ? MAX_COST : (result?.cost ?? steps.length);
+    const cost = elapsed() > MAX_MS ? MAX_COST : (result?.cost ?? steps.length);
     return { trace: result === undefined ? { steps, rule: null } : candidateOf(result), cost };
   });
   return { shrunk: shrinker.result.trace.result ?? failed, isCutShort: shrinker.isCutShort };

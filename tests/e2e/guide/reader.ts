@@ -109,8 +109,7 @@ export class Reader {
    */
   async run(...pieces: readonly string[]): Promise<string> {
     this.write("program.mjs", transformSync(await this.localized(pieces.join("\n")), { loader: "ts" }).code);
-    // Whether `simulate` warns of a short search depends on the computer's speed.
-    return (await this.type(`"${process.execPath}" --disable-warning=short-search program.mjs`)).trim();
+    return (await this.type(`"${process.execPath}" program.mjs`)).trim();
   }
 
   async #type(command: Command | string, status: number): Promise<string> {

@@ -57,8 +57,7 @@ it("the project installs, passes its own tests, and starts", async () => {
   terminal.cd("my-app");
   await terminal.install("npm install");
   terminal.edit(PROBES);
-  // The warning short-search depends on the computer's speed, so it is turned off.
-  const output = await terminal.run("NODE_OPTIONS=--disable-warning=short-search npm test && npm run build");
+  const output = await terminal.run("npm test && npm run build");
   // The check is soft, because the later tests need the site even if it fails.
   expect.soft(output.split("\n").filter((line) => /warn/i.test(line))).toEqual([]);
   await site().startProxy();

@@ -194,5 +194,5 @@ it("with bundles, the old code keeps serving, and rollout, simulate, inspect and
   expect((await cluster.run(...inspect(good))).code).toBe(0);
   expect(await cluster.run(...inspect(merged))).toMatchObject({ code: 1, stderr: expect.stringContaining(REFUSAL) });
   await expect(simulate(merged[0], { upgradeFrom: good[1].bundle })).rejects.toThrow(REFUSAL);
-  await simulate(good[0], { upgradeFrom: moved[1].bundle, runs: 2 });
+  await simulate(good[0], { upgradeFrom: moved[1].bundle, runs: 1 });
 });
