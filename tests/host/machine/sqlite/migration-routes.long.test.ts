@@ -1,0 +1,192 @@
+/** A list of `migrations` gives one database, whichever route leads to it. The measure is one release for each script. */
+
+import { join } from "node:path";
+import fc from "fast-check";
+import { beforeEach, expect, it } from "vitest";
+import {
+  defineDurableMachine,
+  type Machine,
+  type ReplicaOptions,
+  sqliteStore,
+  startReplica,
+} from "../../../../host/index.js";
+import { DatabaseFile } from "../../../../host/machine/sqlite/database-file.js";
+import { simulate } from "../../../../sim/index.js";
+import { LoneStore } from "../../../../sim/simulate/lone-store.js";
+import { ignorePauses } from "../../../support/clocks.js";
+import { makeProject } from "../../../support/processes/example.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { BETTER_SQLITE, type Database, openDatabase, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { Project } from "../bundle/project.js";
+
+beforeEach(({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  ignorePauses();
+});
+
+const USERS = "(id INTEGER PRIMARY KEY, name TEXT NOT NULL)";
+const seed = (key = "ON DELETE CASCADE ON UPDATE CASCADE") => `CREATE TABLE users ${USERS};
+  CREATE TABLE notes (owner INTEGER REFERENCES users ${key}, text TEXT);
+  INSERT INTO users VALUES (1, 'ada'), (2, 'bob'); INSERT INTO notes VALUES (1, 'a'), (2, 'b')`;
+const SEEDED = "1 ada,2 bob; 1 a,2 b";
+const REBUILD = [
+  `CREATE TABLE new_users ${USERS}`,
+  "INSERT INTO new_users SELECT id, name FROM users",
+  "DROP TABLE users",
+  "ALTER TABLE new_users RENAME TO users",
+];
+/** As drizzle-kit 0.31 writes two changed tables: it turns the keys on again after the first. */
+const DRIZZLE = ["PRAGMA foreign_keys=OFF", ...REBUILD, "PRAGMA foreign_keys=ON", ...REBUILD]
+  .join(";--> statement-breakpoint\n")
+  .replaceAll(/\b(new_)?users\b/g, "`$&`");
+const PRISMA = `-- RedefineTables\nPRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF; ${REBUILD.join(";")};
+  PRAGMA foreign_keys=ON; PRAGMA defer_foreign_keys=OFF;`.replaceAll(/\b(new_)?users\b/g, '"$&"');
+const DELETE = "DELETE FROM users WHERE id = (SELECT max(id) FROM users)";
+const INSERT = "INSERT INTO users (name) VALUES ('new')";
+const DROP = "CREATE TABLE drafts (text); DROP TABLE drafts";
+const CHANGES = [
+  REBUILD.join(";"),
+  DRIZZLE,
+  PRISMA,
+  DELETE,
+  INSERT,
+  DROP,
+  "INSERT INTO notes SELECT id, name FROM users",
+  "REPLACE INTO users VALUES (1, 'other')",
+  "UPDATE users SET id = id + 1 WHERE id = (SELECT max(id) FROM users)",
+  "UPDATE notes SET text = text || (text LIKE 'A%')",
+  "DELETE FROM notes WHERE owner = (SELECT max(id) FROM users)",
+  "PRAGMA case_sensitive_like = ON",
+];
+
+function rowsOf(db: Database): string {
+  const rows = (select: string) => db.prepare(select).all();
+  const tables = [rows("SELECT * FROM users ORDER BY id"), rows("SELECT * FROM notes ORDER BY 1, 2")];
+  return tables.map((table) => table.map((row) => Object.values(row).join(" ")).join()).join("; ");
+}
+
+const machineOf = (migrations: string[], previous?: Machine) =>
+  defineDurableMachine({
+    name: "notes",
+    ...sqliteStore(openDatabase),
+    migrations,
+    ...(previous && { previous }),
+    commands: { touch() {} },
+    queries: { rows: rowsOf },
+  });
+
+/** Runs a release on a directory, a new one by default, and returns its rows. */
+async function deploy(list: string[], options: ReplicaOptions = {}, backup?: string): Promise<string> {
+  const replica = await startReplica(machineOf(list), { data: temporaryDirectory(), onNotice() {}, ...options });
+  if (backup !== undefined) await replica.backup(backup);
+  return replica.queries.rows().finally(() => replica.stop());
+}
+
+/** A database in memory that takes releases as a member does. */
+async function createDatabase(list: string[]) {
+  const store = new LoneStore(1, true);
+  const machine = machineOf(list) as Machine;
+  await store.open(machine);
+  await store.fill(1, machine, (db) => machine.initial?.(db));
+  let version = list.length;
+  /** Deploys a list, and before it each shorter one that a refusal names. */
+  const upgrade = async (next: string[]): Promise<void> => {
+    const { migrate, needsSteps } = machineOf(next);
+    try {
+      await store.replace(
+        next.length,
+        (db) => migrate?.(db, version),
+        needsSteps?.(version) ? "stepwise" : "migration",
+      );
+      version = next.length;
+    } catch (error) {
+      const length = Number(/list ends with migration (\d+) first/.exec(String(error))?.[1]);
+      if (!(length > version && length < next.length)) throw error;
+      await upgrade(next.slice(0, length));
+      await upgrade(next);
+    }
+  };
+  return { upgrade, finish: () => Promise.resolve(rowsOf(store.state as Database)).finally(() => store.discard()) };
+}
+
+it("a new database, and one of any earlier version, gets the rows that one release for each script gives", async () => {
+  const keys = fc.constantFrom(undefined, undefined, "ON DELETE SET NULL", "", "DEFERRABLE INITIALLY DEFERRED");
+  const script = fc.array(fc.constantFrom(...CHANGES), { minLength: 1, maxLength: 2 }).map((parts) => parts.join(";"));
+  const property = fc.asyncProperty(keys, fc.array(script, { minLength: 3, maxLength: 7 }), async (key, drawn) => {
+    const list = [seed(key)];
+    const live = await createDatabase(list);
+    for (const sql of drawn) {
+      await live.upgrade([...list, sql]).then(
+        () => list.push(sql),
+        (error) => expect(String(error)).toContain("FOREIGN KEY"),
+      );
+    }
+    const rows = await live.finish();
+    for (let version = 1; version <= list.length; version++) {
+      const database = await createDatabase(list.slice(0, version));
+      if (version < list.length) await database.upgrade(list);
+      expect(await database.finish(), `from version ${version}`).toBe(rows);
+    }
+    expect((await machineOf(list).initialColumns?.())?.get("users"), "the build's check").toEqual(["id", "name"]);
+  });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
+});
+
+it("development, a backup, inspect and simulate give those rows too", async () => {
+  const [list, rows] = [[seed(), DRIZZLE, DELETE, INSERT], "1 ada,2 new; 1 a"];
+  const project = new Project(makeProject({ "better-sqlite3": BETTER_SQLITE }));
+  const [data, restore] = [project.path("data"), project.path("backup")];
+  expect(await deploy(list, { development: true })).toBe(rows);
+  await deploy(list.slice(0, 2), { data, development: true }, restore);
+  expect(await deploy(list, { restore })).toBe(rows);
+  project.write({
+    "machine.mjs": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
+      import ${SQLITE_DRIVER === "node:sqlite" ? "{ DatabaseSync as Driver }" : "Driver"} from "${SQLITE_DRIVER}";
+      const define = (migrations, previous) => defineDurableMachine({ name: "notes", migrations, previous,
+        ...sqliteStore((file) => new Driver(file)), commands: { touch() {} }, queries: { rows: ${rowsOf} } });
+      export default define(${JSON.stringify(list)}, define(${JSON.stringify(list.slice(0, 2))}));`,
+  });
+  expect((await project.run("inspect", "data", "--machine", "machine.mjs", "--query", "rows")).stdout).toContain(rows);
+  expect(await deploy(list, { data, development: true })).toBe(rows);
+  const invariants = { rows: (db: Database) => [rows, SEEDED].includes(rowsOf(db)) };
+  const previous = machineOf(list.slice(0, 2));
+  await simulate(machineOf(list), { invariants, runs: 1 });
+  await simulate(machineOf(list, previous), { invariants, runs: 1, upgradeFrom: previous });
+});
+
+it.each([
+  [["ALTER TABLE notes RENAME text TO body; UPDATE notes SET body = 'x'", DELETE], "1 ada; 1 x"],
+  [["PRAGMA foreign_keys=OFF", ...REBUILD], SEEDED],
+])("one release may have these scripts: %j", async (scripts, rows) => {
+  const data = temporaryDirectory();
+  await deploy([seed()], { data });
+  expect([await deploy([seed(), ...scripts], { data }), await deploy([seed(), ...scripts])]).toEqual([rows, rows]);
+});
+
+it.each([
+  [seed(), [DELETE, DROP], "list ends with migration 2 first"],
+  [seed(), [INSERT, PRISMA, INSERT, "DELETE FROM users"], "list ends with migration 4 first"],
+  [seed(""), [DELETE, INSERT], "a row of notes refers to no row of users (in migration 2)"],
+])("a release that would give other rows is refused, and changes nothing: %#", async (first, scripts, message) => {
+  const data = temporaryDirectory();
+  await deploy([first], { data });
+  await expect(deploy([first, ...scripts], { data })).rejects.toThrow(message);
+  expect(await deploy([first], { data })).toBe(SEEDED);
+});
+
+it("a new database takes the lists that 1.0.0 took, and loses no rows in a rebuild", async () => {
+  expect(await deploy([`${seed()}; ${PRISMA}`])).toBe(SEEDED);
+  const list = [seed(), REBUILD.join(";"), `${DROP}; ${DELETE}`];
+  expect(await deploy(list)).toBe("1 ada; 1 a");
+  await expect(machineOf(list).initialColumns?.()).rejects.toThrow("(in migration 3). Foreign keys are off");
+  await expect(deploy([seed(), `${DELETE}; ${REBUILD.join(";")}`])).rejects.toThrow("(in migration 2)");
+});
+
+it("a new database that was left half filled begins again", async () => {
+  const data = temporaryDirectory();
+  await expect(deploy([seed(""), DRIZZLE, "TYPO"], { data })).rejects.toThrow("in migration 3");
+  const file = await DatabaseFile.open(join(data, "machine/state.db"), openDatabase, true);
+  expect(rowsOf(file.writer.db)).toBe(SEEDED);
+  await file.close();
+  expect(await deploy([seed(), DRIZZLE, DELETE], { data })).toBe("1 ada; 1 a");
+});
