@@ -66,8 +66,8 @@ export class ProgramGuards {
   readonly tracer: ReplayTracer | undefined;
   readonly agreement: SkipAgreement;
   readonly rehearsals: Rehearsals;
+  readonly failedActivations: FailedActivations;
   readonly #replacement: StateReplacement;
-  readonly #failedActivations: FailedActivations;
   readonly #options: GuardsOptions;
   readonly #lag: ApplyLag;
   readonly #handOver: HandOver;
@@ -101,12 +101,14 @@ export class ProgramGuards {
     const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
     const isCopying = () => replacement.fault !== undefined;
     const failedActivations = new FailedActivations(context, monitor, rehearsals, isCopying);
-    this.#failedActivations = failedActivations;
+    const isActivating = () => failedActivations.isUndecided;
+    this.failedActivations = failedActivations;
     this.rehearsals = rehearsals;
     this.bundles =
       options.kept &&
       new BundleGuard(context, {
         ...options,
+        isActivating,
         kept: options.kept,
         findSchemaGap: () => this.schema.findOwnGap(),
         checkMigrations: () => this.schema.checkOwnMigrations(),
@@ -116,6 +118,7 @@ export class ProgramGuards {
     this.upgrades = new Upgrades(context, { monitor, rehearsals, bundles: this.bundles, propose: options.propose });
     this.previous = new PreviousGuard(context, {
       ...options,
+      isActivating,
       monitor,
       platforms,
       replacement,
@@ -132,7 +135,7 @@ export class ProgramGuards {
     for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
       part.open();
     const subscribers = [this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits];
-    this.monitor.open([...subscribers, this.#handOver, this.#failedActivations]);
+    this.monitor.open([...subscribers, this.#handOver, this.failedActivations]);
   }
 
   /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
@@ -170,11 +173,14 @@ export class ProgramGuards {
     this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();
     void this.monitor.run(() => {
+      // Many changes of the record are not awaited, so a write that has failed is repeated here.
+      this.#context.record.durable().catch(() => undefined);
       this.#lag.check();
       this.check();
       this.#clock.check();
       this.rehearsals.forgetStale();
       this.agreement.forgetRemovedPeers();
+      this.edits.forgetRemovedPeers();
       this.upgrades.reportWait();
       void this.bundles?.check();
       void this.schema.check();
@@ -209,6 +215,7 @@ export class ProgramGuards {
     if (before.version > 0 && index > this.#context.phases.logEnd) this.upgrades.reportActivation(before, index);
     const { bundle, version } = this.#context.interpreter.versions;
     if (before.version > 0 && (before.version < version || before.bundle !== bundle)) this.stateChecks.checkFields();
+    if (before.version > 0 && before.version < version) this.failedActivations.notePass(index);
     this.previous.noteActivation(index);
     this.bundles?.activated();
     void this.schema.check();
@@ -227,8 +234,7 @@ export class ProgramGuards {
       code: this.edits.status(),
       // The source of a resync has loaded nothing, but its log may not reproduce its state either.
       resumedAt: Math.max(interpreter.resumedAt, Math.min(record.facts.wrongUpTo ?? 0, interpreter.index)),
-      stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
-      failedActivations: record.facts.failedActivations,
+      ...this.failedActivations.status(),
       skipped: record.facts.skipped,
       activationFailure: this.bundles?.refusal ?? this.rehearsals.failure?.message,
       migrationSummary: this.rehearsals.failure?.summary,
@@ -240,6 +246,7 @@ export class ProgramGuards {
       seesDifference: this.seesDifference,
       platform: platformOf(this.#context),
       resync: this.resync.order,
+      hasResyncCopy: this.resync.hasCopy,
       // Unlike `sendsState`, this lets the operator choose an outlier, or a member that is copying, as the source of a resync.
       canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
     };

@@ -393,7 +393,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       slicer,
       now: () => runtime.now(),
       beforeEntries: () => this.#guards.beforeEntries(),
-      beforeActivation: () => this.#guards.rehearsals.renewSavepoint(),
+      beforeActivation: (entry) => this.#guards.failedActivations.prepare(entry),
       beforeRequested: (entry) => this.#guards.agreement.decide(entry),
       tracer: () => this.#guards.tracer,
       recover: (error) => this.#guards.recovery.applyFailed(error),

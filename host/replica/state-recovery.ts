@@ -18,6 +18,14 @@ export interface StateRecoveryOptions {
   readonly platforms: Platforms;
 }
 
+function hintForLostMigration(index: number): string {
+  return (
+    "start a member on which it has passed. If all of those are lost, give up the commands since the activation: " +
+    "start all members with the previous release, empty directories and the option restore, after this command: " +
+    `metalraft inspect DIRECTORY --machine PREVIOUS --until ${index - 1} --backup before.backup`
+  );
+}
+
 export class StateRecovery {
   /** `Interpreter.resumedAt` of a database that a read has found damaged. */
   #damagedAt: number | undefined;
@@ -34,7 +42,7 @@ export class StateRecovery {
   async applyFailed(cause: unknown): Promise<void> {
     if (cause instanceof ActivationError) {
       if (await this.options.failedActivations.cancel(cause)) return void this.options.replacement.snapshotSoon();
-      return this.applyFailed(new StateNeededError(cause.message, "start a member on which it has passed"));
+      return this.applyFailed(new StateNeededError(cause.message, hintForLostMigration(cause.index)));
     }
     const isBorrowed = cause instanceof ChangedOutcomeError && this.context.interpreter.journal.isBorrowed(cause.index);
     if (cause instanceof ChangedOutcomeError && !isBorrowed) return this.#replayChanged(cause);

@@ -61,17 +61,24 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
   isDamaged = false;
   readonly #file: OwnerNote | undefined;
   #facts: Facts;
+  #durableFacts: Facts;
   #writing: Promise<void> = Promise.resolve();
 
   /** @param file undefined for a member in memory */
   constructor(file: OwnerNote | undefined, initial: Facts) {
     this.#file = file;
     this.#facts = initial;
+    this.#durableFacts = initial;
   }
 
   /** They may not be durable yet; see {@link durable}. */
   get facts(): Facts {
     return this.#facts;
+  }
+
+  /** The facts that a crash would leave. A peer may act on these. */
+  get durableFacts(): Facts {
+    return this.#durableFacts;
   }
 
   /**
@@ -83,13 +90,18 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
     const found = parseFacts<Facts>(text);
     this.isDamaged = text !== undefined && found === undefined;
     this.#facts = found ?? this.#facts;
+    this.#durableFacts = this.#facts;
     return this;
   }
 
   /** Changes facts at once. Resolves when they are durable. */
   update(change: Partial<Facts>): Promise<void> {
     this.#facts = { ...this.#facts, ...change };
-    const write = () => this.#file?.write(format(this.#facts));
+    const write = async () => {
+      const facts = this.#facts;
+      await this.#file?.write(format(facts));
+      this.#durableFacts = facts;
+    };
     this.#writing = this.#writing.then(write, write);
     return this.#writing;
   }

@@ -33,6 +33,8 @@ export interface Facts extends MemberFacts {
   readonly versionEntries?: Readonly<Record<number, string>>;
   /** By index, the activations whose migration has failed on this member. */
   readonly failedActivations?: Readonly<Record<number, ActivationFailure>> | undefined;
+  /** The index of the latest activation whose new version this member has reached. Release 1.0.0 does not note it. */
+  readonly migratedAt?: number;
   /** The version of the program that runs, and the index up to which earlier programs had computed the outcomes (replica/divergence/previous-guard.ts). */
   readonly program?: { readonly version: number; readonly since: number };
   /** The state comes from a wrong `previous`, and must be replaced by a peer's. */

@@ -98,7 +98,9 @@ export class StateReplacement {
         await wrong.prepare?.();
         const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
         const hasSource = source !== undefined && peers().includes(source);
-        const isCopied = await (hasSource ? this.#transfer.receiveOnce(source, index) : this.#transfer.receive(index));
+        const isCopied = await (hasSource
+          ? this.#transfer.receiveOnce(source, index)
+          : this.#transfer.receive(index, wrong.isWanted));
         // The source may have been removed during this attempt, and then the other peers have yet to be asked.
         if (!isCopied && (signal.aborted || hasSource || !wrong.isLastState())) continue;
         journal.clear();

@@ -67,9 +67,9 @@ export class StateTransfer {
 
   /**
    * Replaces the state by one that has an entry. Call it from the machine's queue.
-   * @returns false if no peer will ever have one, or the replica stops
+   * @returns false if no peer will ever have one, the copy is no longer wanted, or the replica stops
    */
-  async receive(index: number): Promise<boolean> {
+  async receive(index: number, isWanted = () => true): Promise<boolean> {
     const { heartbeat, node, peers, runtime, signal } = this.#context;
     const progress = this.#progress();
     for (let isPossible = true; isPossible && !signal.aborted; await sleep(runtime, heartbeat, signal)) {
@@ -77,6 +77,7 @@ export class StateTransfer {
       isPossible = false;
       // A member that joins knows its leader before it knows the members.
       for (const peer of new Set(leader === 0 || node.isLeader ? peers() : [leader, ...peers()])) {
+        if (!isWanted()) return false;
         const ending = await this.#receiveFrom(peer, index);
         if (ending === "end") return true;
         isPossible ||= ending !== "never";

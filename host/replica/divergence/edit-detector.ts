@@ -64,6 +64,13 @@ export class EditDetector implements PeerSubscriber {
     this.platforms.forgetEarlier();
   }
 
+  /** Call this regularly. The program of a removed member explains no later difference. */
+  forgetRemovedPeers(): void {
+    const peers = this.#context.peers();
+    for (const each of [this.#compared, this.#differences, this.#edited, this.#reported])
+      for (const peer of each.keys()) if (!peers.includes(peer)) each.delete(peer);
+  }
+
   get hasSeenEdit(): boolean {
     return this.#edited.size > 0;
   }

@@ -33,6 +33,8 @@ export interface PreviousGuardOptions {
   readonly monitor: PeerMonitor;
   readonly replacement: StateReplacement;
   readonly platforms: Platforms;
+  /** Whether an activation has begun that may still fail. Its version looks active meanwhile. */
+  isActivating(): boolean;
   /** The member is wrong, and must refuse all calls for this reason. */
   onWrong(reason: string): void;
   onHealed(): void;
@@ -149,7 +151,7 @@ export class PreviousGuard {
   /** Call this regularly, and when the leader changes. */
   check(): void {
     const { interpreter, node } = this.context;
-    this.noteActivation(interpreter.index);
+    if (!this.options.isActivating()) this.noteActivation(interpreter.index);
     this.#reportMisfit();
     const index = node.differedAt;
     if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)

@@ -32,7 +32,7 @@ export interface QueuedMachineOptions {
   /** Runs once, before the first entry. */
   readonly beforeEntries: Task;
   /** Runs before each activation. */
-  readonly beforeActivation: Task;
+  readonly beforeActivation: (entry: QueuedEntry) => Promise<void>;
   /** Runs just before an entry whose index a request of METALRAFT_SKIP names. */
   readonly beforeRequested: (entry: QueuedEntry) => Promise<void>;
   readonly tracer: () => EntryTracer | undefined;
@@ -134,7 +134,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const { beforeActivation, beforeEntries, interpreter } = this.#options;
     if (!this.#hasEntries) this.#push(beforeEntries);
     this.#hasEntries = true;
-    if (isActivation(bytes)) this.#push(beforeActivation);
+    if (isActivation(bytes)) {
+      const activation = { bytes: new Uint8Array(bytes), index };
+      this.#push(() => beforeActivation(activation));
+    }
     const tracer = this.#options.tracer();
     const isTraced = tracer?.covers(index) === true;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;

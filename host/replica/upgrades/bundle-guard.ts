@@ -30,6 +30,8 @@ export interface BundleGuardOptions {
   /** The index of the oldest snapshot that the node may fall back on; 0 if that is the start of the log. */
   oldestBase(): number;
   snapshotSoon(): void;
+  /** Whether an activation has begun that may still fail. Its bundle looks active meanwhile. */
+  isActivating(): boolean;
   /** The peers should hear of the new state. */
   onChecked(): void;
   onFailure(error: Error): void;
@@ -167,7 +169,7 @@ export class BundleGuard {
   #collect(): void {
     const { interpreter, machine, record } = this.context;
     const { index, versions } = interpreter;
-    if (interpreter.isAhead) return;
+    if (interpreter.isAhead || this.options.isActivating()) return;
     const { isAdopted = false, neededUntil: before = {}, standIn } = record.facts.bundles ?? {};
     const inUse = [machine.bundle, versions.bundle ?? standIn];
     const base = this.options.oldestBase();

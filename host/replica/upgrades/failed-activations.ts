@@ -6,20 +6,27 @@
  *   "stands"      the same, and a peer has passed: it may have acknowledged commands of the new version
  *   "cancelled"   all members have failed, so the entry has no effect
  *
- * If any member has passed, the activation stands, and the others copy that member's state.
+ * If any member has passed, the activation stands, and the others copy that member's state. A member tells its peers
+ * of a failure or a pass only once its record has that, because its next run might otherwise have the other result.
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
+import { decodeData } from "../../machine/codec.js";
 import type { ActivationFailure } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameMembers, type ProgramContext } from "../context.js";
-import type { ActivationError } from "../state/versions.js";
+import type { QueuedEntry } from "../state/batches.js";
+import { decodeEntry } from "../state/entry.js";
+import type { Activation, ActivationError } from "../state/versions.js";
 import type { Rehearsals } from "./rehearsals.js";
 
 export class FailedActivations implements PeerSubscriber {
+  /** The index of the last activation that this run has begun without a result from an earlier run. */
+  #begunAt = 0;
+
   /** @param isCopying whether the machine's queue waits for the state of a peer */
   constructor(
     private readonly context: ProgramContext,
@@ -38,11 +45,44 @@ export class FailedActivations implements PeerSubscriber {
       const index = Number(key);
       const own = record.facts.failedActivations?.[index];
       if (own === theirs || index <= Math.max(interpreter.changedAt, interpreter.resumedAt)) continue;
-      // An earlier run with later outcomes may have passed it.
-      const givesUp = own === undefined && this.isCopying() && index > interpreter.journal.last;
+      const givesUp = own === undefined && this.isCopying() && !this.#hasPassedBefore(index);
       const isCancelled = theirs === "cancelled" && (own === undefined || this.isCopying());
       if (givesUp || isCancelled) this.#keep(index, theirs).catch(() => undefined);
     }
+  }
+
+  /** Whether this member has begun an activation that may still fail. */
+  get isUndecided(): boolean {
+    return this.context.interpreter.completedIndex < this.#begunAt;
+  }
+
+  status(): Pick<ProgramStatus, "failedActivations" | "stateIndex"> {
+    const { interpreter, record } = this.context;
+    const { changedAt, completedIndex, resumedAt } = interpreter;
+    const { migratedAt = 0 } = record.facts;
+    const index = Math.max(resumedAt, Math.min(changedAt, completedIndex));
+    const isNoted = migratedAt === (record.durableFacts.migratedAt ?? 0);
+    return {
+      failedActivations: record.durableFacts.failedActivations,
+      stateIndex: isNoted ? index : Math.min(index, migratedAt - 1),
+    };
+  }
+
+  /** Runs in the machine's queue, before an activation. */
+  async prepare({ bytes, index }: QueuedEntry): Promise<void> {
+    const { interpreter, record } = this.context;
+    if (index <= Math.max(interpreter.index, interpreter.storedIndex)) return;
+    if (record.facts.failedActivations?.[index] !== undefined) return;
+    const activation = decodeData(decodeEntry(bytes).body) as Activation;
+    if (this.#hasPassedBefore(index) && !this.rehearsals.hasPassed(activation.version)) return;
+    this.#begunAt = index;
+    await this.rehearsals.renewSavepoint(activation);
+  }
+
+  /** Call this when an activation has raised the version. */
+  notePass(index: number): void {
+    const { record } = this.context;
+    if (index > (record.facts.migratedAt ?? 0)) record.update({ migratedAt: index }).catch(() => undefined);
   }
 
   /**
@@ -53,10 +93,8 @@ export class FailedActivations implements PeerSubscriber {
   async cancel(error: ActivationError): Promise<boolean> {
     const { interpreter, record } = this.context;
     const { index } = error;
-    if (record.facts.failedActivations?.[index] === undefined) {
-      if (!(await this.#undo(error))) throw error;
-      await this.#keep(index, "failed");
-    }
+    if (index === this.#begunAt) await this.#undo(error);
+    else if (record.facts.failedActivations?.[index] === undefined) throw error;
     if (!(await this.#hasFailedEverywhere(error))) return false;
     await this.#keep(index, "cancelled");
     await interpreter.skipActivation(index);
@@ -67,11 +105,23 @@ export class FailedActivations implements PeerSubscriber {
     return true;
   }
 
-  /** A replay has no rehearsal, and must not cancel an activation that later commands have relied on. */
-  async #undo({ cause, index }: ActivationError): Promise<boolean> {
-    const { durability } = this.context.store;
-    if (durability?.isFatal(cause.cause) === true) return false;
-    return (await this.rehearsals.restoreState()) && ((await durability?.appliedIndex()) ?? 0) < index;
+  /** Whether an earlier run has got past an activation. Peers and callers may rely on that, so a replay must not cancel it. */
+  #hasPassedBefore(index: number): boolean {
+    const { interpreter, record } = this.context;
+    return index <= Math.max(record.facts.migratedAt ?? 0, interpreter.journal.last);
+  }
+
+  /** Undoes the migration, and records the failure. A store that cannot go back does so with its next start. */
+  async #undo(error: ActivationError): Promise<void> {
+    const { record, store } = this.context;
+    const { cause, index } = error;
+    if (store.durability?.isFatal(cause.cause) === true) throw error;
+    const isUndone = await this.rehearsals.restoreState();
+    if (((await store.durability?.appliedIndex()) ?? 0) >= index) throw error;
+    await this.#keep(index, record.facts.failedActivations?.[index] ?? "failed");
+    if (isUndone) return;
+    error.message += ". Start this member again: it then goes on without that migration";
+    throw error;
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
@@ -91,7 +141,7 @@ export class FailedActivations implements PeerSubscriber {
       if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
       const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;
-      notices.once({ kind: "upgrade-waits", message }, `activation ${error.index}`);
+      notices.once({ kind: "upgrade-waits", message }, `activation ${error.index} ${awaited}`);
     }
     return false;
   }

@@ -15,7 +15,7 @@ import { ask, serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ProgramContext } from "../context.js";
-import { MigrationError } from "../state/versions.js";
+import { type Activation, MigrationError } from "../state/versions.js";
 import type { SchemaGuard } from "./schema-guard.js";
 
 /** A failed migration is tried again after this many election timeouts, or this many times its duration. */
@@ -63,8 +63,8 @@ export class Rehearsals {
   /** The ms that the last rehearsal took. */
   #cost = 0;
   #failedActivations = 0;
-  /** Brings back the state as of one `Interpreter.changedAt`. */
-  #savepoint: { readonly changedAt: number; readonly undo: Undo | undefined } | undefined;
+  /** Brings back the state as of one {@link #position}. */
+  #savepoint: { readonly position: string; readonly undo: Undo | undefined } | undefined;
 
   constructor(
     context: ProgramContext,
@@ -84,12 +84,18 @@ export class Rehearsals {
 
   /** Frees the copy of a state that has changed since. */
   forgetStale(): void {
-    if (this.#savepoint?.changedAt !== this.#context.interpreter.changedAt) this.#savepoint = undefined;
+    if (this.#savepoint?.position !== this.#position) this.#savepoint = undefined;
+  }
+
+  /** Changes with the state. A resync may load another state at the index of the last change. */
+  get #position(): string {
+    const { changedAt, resumedAt } = this.#context.interpreter;
+    return `${changedAt} ${resumedAt}`;
   }
 
   /**
    * After a failure at the activation: brings back the state from before the migration.
-   * @returns false if this process has not rehearsed, or its store cannot go back
+   * @returns false if the store cannot go back
    */
   async restoreState(): Promise<boolean> {
     this.forgetStale();
@@ -97,7 +103,8 @@ export class Rehearsals {
     // The next rehearsal can find the cause only if it lies in the commands since the last one.
     const hasOtherData = state.name === "passed" && state.changedAt !== this.#context.interpreter.changedAt;
     if (hasOtherData && ++this.#failedActivations < MAX_FAILED_ACTIVATIONS) this.#backOff();
-    else this.#enter({ name: "given up" });
+    // Without a rehearsal, the failure may be that of an earlier bundle, which this program corrects.
+    else if (state.name === "passed") this.#enter({ name: "given up" });
     this.#savepoint = undefined;
     // Each failed activation is news, even with the same error.
     this.#context.notices.clear("migration");
@@ -138,7 +145,7 @@ export class Rehearsals {
     this.#state = next;
   }
 
-  #hasPassed(version: number): boolean {
+  hasPassed(version: number): boolean {
     return this.#state.name === "passed" && this.#state.version === version;
   }
 
@@ -153,7 +160,7 @@ export class Rehearsals {
     let verdict: Verdict = "behind";
     if (node.status.applied < index) return verdict;
     if (!(await this.options.agrees())) return "failed";
-    if (this.#hasPassed(version)) return "passed";
+    if (this.hasPassed(version)) return "passed";
     await queue.exclusively(async () => {
       if (!(queue.isStreaming && this.#endsStreams)) verdict = await this.#migrate(version);
     });
@@ -169,14 +176,14 @@ export class Rehearsals {
   async #migrate(version: number): Promise<Verdict> {
     const { id, interpreter, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
-    if (this.#hasPassed(version)) return "passed";
+    if (this.hasPassed(version)) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
     const result = await this.options.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
     if (!(result instanceof MigrationError)) {
       this.#enter({ name: "passed", version, changedAt });
-      this.#savepoint = { changedAt, undo: result };
+      this.#savepoint = { position: this.#position, undo: result };
       this.failure = undefined;
       return "passed";
     }
@@ -187,23 +194,24 @@ export class Rehearsals {
   }
 
   /** Runs in the machine's queue before an activation, whose migration may fail on data that came after the rehearsal. */
-  async renewSavepoint(): Promise<void> {
+  async renewSavepoint(activation: Activation): Promise<void> {
     const { heartbeat, interpreter, queue, runtime, signal, store } = this.#context;
-    const { changedAt, versions } = interpreter;
-    if (this.#state.name !== "passed" || !versions.migratesTo(this.#state.version)) return;
+    const { versions } = interpreter;
+    await versions.loadCode(activation);
+    if (!versions.migratesTo(activation.version, activation)) return;
     this.forgetStale();
     if (this.#savepoint !== undefined) return;
     if (store.durability?.isolation !== undefined) {
       // Its transaction undoes a migration that fails.
-      this.#savepoint = { changedAt, undo: async () => undefined };
+      this.#savepoint = { position: this.#position, undo: async () => undefined };
       return;
     }
     while (this.#endsStreams && queue.isReading && !signal.aborted) await sleep(runtime, heartbeat, signal);
     if (signal.aborted) return;
     try {
-      this.#savepoint = { changedAt, undo: await store.rehearse?.(() => undefined) };
+      this.#savepoint = { position: this.#position, undo: await store.rehearse?.(() => undefined) };
     } catch (error) {
-      // The migration will probably pass. If it does not, this member stops.
+      // The migration will probably pass. If it does not, this member stops once.
       if (error instanceof RollbackError) throw error;
     }
   }

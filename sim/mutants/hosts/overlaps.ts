@@ -7,8 +7,69 @@ const SKIPS = {
   file: "host/replica/faulty-code/skip-agreement.ts",
   tests: ["tests/host/replica/faulty-code/skip-rules.test.ts"],
 };
+const ACTIVATIONS = {
+  file: "host/replica/upgrades/failed-activations.ts",
+  tests: ["tests/host/replica/upgrades/failed-activations.test.ts"],
+};
+const REHEARSALS = { ...ACTIVATIONS, file: "host/replica/upgrades/rehearsals.ts" };
 
 export const OVERLAP_MUTANTS: readonly HostMutant[] = [
+  {
+    ...ACTIVATIONS,
+    name: "overlap-failure-needs-a-rehearsal",
+    rule: "A member records a failed migration also if it has restarted since its rehearsal.",
+    text: "this.#hasPassedBefore(index) && !this.rehearsals",
+    instead: "!this.rehearsals",
+    title: "that release 1.0.0 has left",
+  },
+  {
+    ...REHEARSALS,
+    name: "overlap-corrected-bundle-gives-up",
+    rule: "The failed migration of an earlier bundle does not bar the member's own.",
+    text: 'else if (state.name === "passed")',
+    instead: "else",
+    title: "come back with the 'corrected' bundle",
+  },
+  {
+    ...ACTIVATIONS,
+    name: "overlap-failure-needs-an-undo",
+    rule: "A member records a failed migration also if its store cannot go back.",
+    text: "if (((await store.durability",
+    instead: "if (!isUndone || ((await store.durability",
+    title: "a store that cannot undo",
+  },
+  {
+    ...ACTIVATIONS,
+    name: "overlap-failure-is-told-early",
+    rule: "A member tells its peers of a failed migration only when its record has it.",
+    text: "record.durableFacts.failedActivations",
+    instead: "record.facts.failedActivations",
+    title: "has not stored its failure",
+  },
+  {
+    ...ACTIVATIONS,
+    name: "overlap-pass-is-told-early",
+    rule: "A member tells its peers of a passed migration only when its record has it.",
+    text: "isNoted ? index",
+    instead: "true ? index",
+    title: "a power failure can still take back",
+  },
+  {
+    ...ACTIVATIONS,
+    name: "overlap-running-migration-counts-as-active",
+    rule: "The record names no version or bundle as active while its migration may still fail.",
+    text: "interpreter.completedIndex < this.#begunAt",
+    instead: "interpreter.completedIndex < 0",
+    title: "can go back to a program without a bundle",
+  },
+  {
+    ...REHEARSALS,
+    name: "overlap-savepoint-outlasts-a-copy",
+    rule: "A failed migration does not bring back the state from before a copy.",
+    text: "{ changedAt, resumedAt } = this.#context.interpreter",
+    instead: "[changedAt, resumedAt] = [this.#context.interpreter.changedAt, 0]",
+    title: "the state from before a resync",
+  },
   {
     ...RESYNC,
     name: "overlap-minority-overrules-a-resync",
@@ -41,6 +102,32 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     instead: 'if (result !== "unwanted") {',
     also: [{ file: RESYNC.file, text: "&& !isAhead ", instead: "" }],
     title: "gives all members one state",
+  },
+  {
+    ...RESYNC,
+    name: "overlap-unsaved-copy-is-overruled",
+    rule: "No member takes the place of a removed source while another is saving a copy of it.",
+    text: "hasResyncCopy !== true && ",
+    instead: "",
+    title: "waits for the only copy",
+  },
+  {
+    ...RESYNC,
+    name: "overlap-copy-outlasts-its-order",
+    rule: "A member stops asking for the state of a removed source when a later resync begins.",
+    file: "host/replica/copying/state-transfer.ts",
+    text: "if (!isWanted()) return false;",
+    instead: "",
+    title: "while a member is down",
+  },
+  {
+    ...RESYNC,
+    name: "overlap-removed-member-is-blamed",
+    rule: "The program of a removed member explains no later difference.",
+    file: "host/replica/guards.ts",
+    text: "this.edits.forgetRemovedPeers();",
+    instead: "",
+    title: "does not blame the edited program",
   },
   {
     ...SKIPS,

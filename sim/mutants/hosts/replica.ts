@@ -133,7 +133,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-undoes-commands-with-a-migration",
     rule: "A migration that fails at its index keeps the commands since its rehearsal.",
     file: "host/replica/upgrades/rehearsals.ts",
-    text: "if (this.#savepoint?.changedAt !== this.#context.interpreter.changedAt) this.#savepoint = undefined;",
+    text: "if (this.#savepoint?.position !== this.#position) this.#savepoint = undefined;",
     instead: "",
     tests: ["tests/host/replica/upgrades/slow-migrations.test.ts"],
   },

@@ -1,6 +1,6 @@
 /** Members whose platforms compute other values, and the resync that mends them. */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { defineMachine, type Machine } from "../../../../host/index.js";
 import { describePlatforms } from "../../../../host/replica/cluster/platforms.js";
 import { mergeOrders } from "../../../../host/replica/divergence/resync.js";
@@ -75,6 +75,20 @@ describe("a notice of a difference", () => {
     cluster.releases.set(3, 0);
     await cluster.command(3, "stamp", true);
     await cluster.until(() => cluster.told.includes("the platforms differed until a restart (Node 24 on members 1, 3"));
+  });
+
+  it("does not blame the edited program of a member that was removed", async () => {
+    const cluster = new Cluster(3);
+    for (const id of [1, 2]) await cluster.run(id, 20 + 2 * id);
+    const program = cluster.programOf(3);
+    await cluster.start({ ...program, commands: { ...program.commands, add: () => 0 } }, 3);
+    await cluster.until(() => cluster.told.includes("different source text"));
+    await cluster.crash(3);
+    await cluster.remove(3);
+    await cluster.sleep(1000);
+    await cluster.command(1, "stamp", true);
+    await cluster.sleep(1000);
+    expect(cluster.told).toMatch(/different outcomes on members 1, 2: the platforms differ/);
   });
 
   it("names only the parts that differ", () => {
@@ -288,5 +302,32 @@ describe("a resync that meets another change", () => {
     expect(cluster.told).toContain("member 2 keeps its state");
     await cluster.expectMended("24");
     expect(cluster.told).not.toContain("now has the state of member 1");
+  });
+
+  it("can be given another source after the first is removed, while a member is down", async () => {
+    const cluster = await split([22, 24, 26, 26, 26]);
+    cluster.drops = (from, _, bytes) => from === 1 && Buffer.from(bytes).includes("sessions");
+    await cluster.resync(1);
+    await cluster.crash(1, 5);
+    await cluster.remove(1);
+    await cluster.sleep(2000);
+    await cluster.resync(2);
+    await cluster.sleep(4000);
+    expect(cluster.told.match(/now has the state of member 2/g)).toHaveLength(2);
+    expect(await cluster.queryAll("lines")).toEqual(["24", "24", "24"]);
+  });
+
+  it("waits for the only copy of a removed source, while that is being saved", async () => {
+    const cluster = await split([22, 24, 26]);
+    const renew = vi.spyOn(cluster.member(3).node, "renewSnapshot").mockRejectedValue(new Error("the disk is full"));
+    await cluster.isolate(2);
+    await cluster.resync(1);
+    await cluster.until(() => renew.mock.calls.length > 0);
+    await cluster.crash(1);
+    cluster.isolated.clear();
+    await cluster.remove(1);
+    await cluster.sleep(3000);
+    renew.mockRestore();
+    await cluster.expectMended("22");
   });
 });

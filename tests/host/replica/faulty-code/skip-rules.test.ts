@@ -6,8 +6,9 @@ import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { decodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { entryIn } from "../../../../host/replica/state/skip-rules.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
-import { ledgers } from "../machines.js";
+import { type Ledger, ledgers } from "../machines.js";
 import { Bundled } from "../upgrades/bundled.js";
 import { never, shop } from "./shop.js";
 
@@ -317,6 +318,21 @@ describe("a member that has finished a command which the others skip", () => {
     expect(cluster.told).toMatch(CHOICE);
     await cluster.settle(operationsOf(cluster.member(3)).resync(3, 20_000));
     expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "slow", "later"]));
+  });
+
+  it("also keeps it after metalraft skip, which only changes the outcomes of later commands", async () => {
+    const cluster = new Shop(3);
+    const count = ({ file }: { file: Ledger }) => file.lines.length;
+    const plain = cluster.release(FAULTY, (id) => id !== 3 && never());
+    const machine = cluster.release(FAULTY, never, { commands: { ...plain.commands, count } });
+    await cluster.stall(machine);
+    await cluster.crash(1, 2, 3);
+    const [index = 0, seed = 0] = entryIn(`${cluster.advice}`) ?? [];
+    for (const id of [1, 2]) await cluster.editRecord(id, { skipped: { [index]: seed } });
+    await cluster.restart(machine, [], 1, 2);
+    await cluster.command(1, "count");
+    await cluster.restart(machine, [], 1, 2, 3);
+    expect(cluster.fileOf(3).lines).toEqual(["first", "slow"]);
   });
 
   it("says that the effect is lost if it needs the leader's snapshot", async () => {

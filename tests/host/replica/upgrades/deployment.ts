@@ -1,6 +1,7 @@
 /** A virtual cluster whose members keep their outcomes, and are restarted with other programs. */
 
 import type { Machine } from "../../../../host/index.js";
+import { type Facts, ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import { OutcomeFile } from "../../../../host/replica/state/outcome-file.js";
 import { OUTCOMES_FILE } from "../../../../host/replica/state/outcome-journal.js";
 import type { FileSystem, WalFile } from "../../../../host/storage/fs/file-system.js";
@@ -31,6 +32,18 @@ export class Deployment extends VirtualCluster {
   async crash(...ids: number[]): Promise<void> {
     await this.settle(Promise.all(ids.map((id) => this.member(id).node.stop())));
     await this.stop(...ids);
+  }
+
+  /** Changes the record of a member that is down. */
+  editRecord(id: number, change: Partial<Facts>): Promise<void> {
+    const disk = this.disks.get(id) ?? { record: "" };
+    const write = async (text: string) => void Object.assign(disk, { record: text });
+    const record = new ReplicaRecord(
+      { read: () => disk.record, write },
+      JSON.parse(`${disk.record}`).facts.machine,
+      id,
+    );
+    return record.update(change);
   }
 
   /** Cuts a member off, and waits until the others lead without it. */
