@@ -54,7 +54,8 @@ test("lines wait until the disk of the log has room again", async () => {
   expect(read).toBe("a\nb\n");
 });
 
-test("a process whose log nobody reads goes on, and ends", async () => {
+// On Windows, Node waits for a full pipe on standard error.
+test.skipIf(process.platform === "win32")("a process whose log nobody reads goes on, and ends", async () => {
   const script = `
     const { openLog } = await import(${JSON.stringify(LOG.href)});
     const { end, log } = openLog("info", { node: 1 });

@@ -30,7 +30,8 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-test("a large file is not freed at once", async () => {
+// On Windows, removeFile only unlinks the file.
+test.skipIf(process.platform === "win32")("a large file is not freed at once", async () => {
   const open = openSync(file, "r");
   await removeFile(file);
   expect(readdirSync(directory)).toEqual([]);

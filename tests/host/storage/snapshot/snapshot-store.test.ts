@@ -115,6 +115,8 @@ describe("files", () => {
     expect(readdirSync(directory)).toHaveLength(3);
     const second = new DiskSnapshotStore({ directory });
     expect(await second.open()).toEqual([9]);
+    // On Windows, the name of a removed file may stay until the file is closed.
+    if (process.platform === "win32") await first.close();
     expect(readdirSync(directory).sort()).toEqual(["snapshot-0000000000000009.snap", "wal-0000000001.log"]);
     await first.close();
   });
@@ -123,7 +125,7 @@ describe("files", () => {
     const store = new DiskSnapshotStore({ directory });
     await store.open();
     await keep(store, 9, 1, imageOf(50));
-    const file = join(directory, "snapshot-0000000000000009.snap");
+    const file = `${directory}/snapshot-0000000000000009.snap`;
     const sound = readFileSync(file);
     for (let at = 0; at < sound.length; at++) {
       const bytes = Buffer.from(sound);

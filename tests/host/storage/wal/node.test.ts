@@ -55,7 +55,7 @@ test("a torn tail is cut off the file, a damaged file is left as it is and the d
   first.truncate(2);
   first.append(2, entry(1, 100, 2));
   await first.close();
-  const file = join(directory, "wal-0000000001.log");
+  const file = `${directory}/wal-0000000001.log`;
   // As if power had failed during the batch: without its checkpoint,
   rmSync(join(directory, "checkpoint"));
   // its mark and the end of its last entry.
