@@ -200,6 +200,7 @@ export class ProgramGuards {
     const { interpreter, peers } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
     this.agreement.reportIgnored();
+    this.earlierPrograms.noteJoin();
     await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.check()]);
   }
 

@@ -12,8 +12,8 @@ export class EarlierPrograms {
   /** Why this member applies nothing; undefined unless it has found no peer that sends it a state. */
   fault: string | undefined;
   /** This member has joined, and has run nothing itself. So it has no outcomes that would check a replay, and copies even as the leader. */
-  readonly #isNew: boolean;
-  readonly #lacksState: boolean;
+  #isNew: boolean;
+  readonly #hasEmptyStore: boolean;
   /** The snapshot for new members, with the time at which it was requested. */
   #joinSnapshot: "none" | { readonly since: number } | "ended" = "none";
 
@@ -22,7 +22,7 @@ export class EarlierPrograms {
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
     private readonly replacement: StateReplacement,
-    joins: boolean,
+    private readonly joins: boolean,
   ) {
     const { interpreter, record, store } = context;
     const { hasLog } = record.facts;
@@ -31,12 +31,23 @@ export class EarlierPrograms {
     // The last run may have ended after the leader's snapshot, and before the copy.
     const lastApplied = isDurable ? appliedFromLog(record, storedIndex) : journal.last;
     this.#isNew = joins && (!hasLog || lastApplied === 0);
-    this.#lacksState = this.#isNew || (hasLog && isDurable && storedIndex === 0);
+    this.#hasEmptyStore = hasLog && isDurable && storedIndex === 0;
   }
 
   /** Runs in the machine's queue, before the first entry. */
   prepareReplay(): Promise<void> {
-    return this.#lacksState ? this.#takeState() : this.#borrowOutcomes();
+    const { interpreter, record } = this.context;
+    const { joinedAt = Number.POSITIVE_INFINITY } = record.facts;
+    if (Math.max(interpreter.index, interpreter.storedIndex) >= joinedAt) this.#isNew = false;
+    return this.#isNew || this.#hasEmptyStore ? this.#takeState() : this.#borrowOutcomes();
+  }
+
+  /** Call this when the member has caught up. Members that still counted as new at a later start could wait for each other. */
+  noteJoin(): void {
+    const { interpreter, record, signal } = this.context;
+    // A stop also ends the wait for the machine's queue.
+    if (!this.joins || signal.aborted || record.facts.joinedAt !== undefined) return;
+    record.update({ joinedAt: this.#isNew ? interpreter.resumedAt : 0 }).catch(() => undefined);
   }
 
   /**

@@ -2,7 +2,7 @@
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
-import { type Machine, MemorySnapshotStore, type Replica } from "../../../../host/index.js";
+import { defineMachine, type Machine, MemorySnapshotStore, type Replica } from "../../../../host/index.js";
 import { StateTransfer } from "../../../../host/replica/copying/state-transfer.js";
 import { Copies, type Store } from "./copies.js";
 
@@ -136,4 +136,43 @@ it("a successor whose promotion is dropped after its restart is not ready until 
   await cluster.until(() => restarted.isReady);
   expect(isVoterOn(leader)).toBe(true);
   await cluster.until(() => leader.node.roles(5) === 0);
+});
+
+describe("members that have joined earlier", () => {
+  const list = (more = {}) =>
+    defineMachine({
+      name: "list",
+      initial: (): string[] => [],
+      commands: { add: (lines, line: string) => lines.push(line) },
+      queries: { lines: (lines) => lines },
+      ...more,
+    }) as Machine;
+
+  async function grow(): Promise<Copies> {
+    const cluster = new Copies(1);
+    await cluster.startAll(list());
+    for (const id of [2, 3]) await cluster.start(list(), id, { contact: 1 });
+    await cluster.sleep(1000);
+    return cluster;
+  }
+
+  it("serve without the founder, although a power failure has taken their outcomes", async () => {
+    const cluster = await grow();
+    await cluster.command(1, "add", "first");
+    await cluster.crash(1, 2, 3);
+    cluster.outcomes.clear();
+    for (const id of [2, 3]) await cluster.start(list(), id, { contact: 1 });
+    expect(await cluster.command(2, "add", "second")).toBe(2);
+  });
+
+  it("do not hold up a new version without previous, although they have run no command", async () => {
+    const cluster = await grow();
+    await cluster.stop(3);
+    await cluster.command(1, "add", "first");
+    await cluster.stop(1, 2);
+    const next = list({ version: 2, migrate: (lines: string[]) => lines });
+    await cluster.settle(Promise.all([1, 2, 3].map((id) => cluster.open(next, id, id === 1 ? {} : { contact: 1 }))));
+    await cluster.sleep(3000);
+    expect(cluster.versions).toEqual([2, 2, 2]);
+  });
 });
