@@ -81,7 +81,7 @@ export class Aims {
     const suited = ["failure", staysSlow ? "delay" : "delay and kill"] as const;
     const effect = staysSlow && this.#aims.some(isSlow) ? "delay" : this.#hit(host, step, suited);
     if (effect === "failure") return Promise.reject(new DiskError("EIO"));
-    return effect && new Promise((resolve) => host.after(this.#slowMs, resolve));
+    return effect && host.sleep(this.#slowMs);
   }
 
   get #slowMs(): number {

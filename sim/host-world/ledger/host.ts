@@ -29,7 +29,7 @@ import {
   type LedgerProgram,
   plainLedger,
 } from "./machine.js";
-import type { Oracle, View } from "./oracle.js";
+import type { Limit, Oracle, View } from "./oracle.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
 import { before, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
@@ -37,6 +37,9 @@ import { type DialContext, DiallingTransport } from "./transport.js";
 const MICROSECONDS = 1000;
 /** The time that a process takes to start. */
 const RESTART_MS = 200;
+const MAX_PENDING = 60;
+/** The clocks of members differ by multiples of this, in ms, which is within their tolerance. */
+const SKEW_MS = 150;
 
 /** Says what has yet to happen when faults have stopped; undefined if nothing. */
 export type Goal = () => string | undefined;
@@ -47,8 +50,8 @@ export interface LedgerContext extends DefectContext, DialContext {
   readonly members: readonly LedgerHost[];
   readonly aims: Aims;
   readonly goals: Set<Goal>;
-  /** The parts of the program that are the same in all releases. */
-  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs">;
+  /** The settings that are the same in all releases. `storeMs` is the time of each call of a durable ledger's disk. */
+  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs"> & { readonly storeMs: number };
   /** Set in a world of SQLite. */
   readonly driver: SqliteDriver | undefined;
   /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
@@ -67,6 +70,8 @@ export interface LedgerContext extends DefectContext, DialContext {
   leaderId(): number | undefined;
   /** A number that is not in the ledger. */
   nextItem(): number;
+  /** Ends the run at a limit whose remedy needs tools that the operator of this world lacks. */
+  endAt(limit: Limit): void;
   /** Adds a line to the story that a failure prints. */
   log(text: string): void;
 }
@@ -74,6 +79,7 @@ export interface LedgerContext extends DefectContext, DialContext {
 export class LedgerHost extends ReplicaHost {
   declare protected readonly world: LedgerContext;
   address = addressOf(this.id);
+  override skew = (this.id % 3) * SKEW_MS;
   /** The option `members`; undefined with `join`. */
   listed: readonly Member[] | undefined;
   /** The option `replaces`. */
@@ -105,6 +111,8 @@ export class LedgerHost extends ReplicaHost {
   /** Its state, and the index at which its latest process found a durable store. */
   view: View | undefined;
   storedAt = 0;
+  /** The last index at which any member had run a command when its latest process began. */
+  startedAfter = 0;
   /** The errors with which its processes have stopped, and the kinds of their notices. */
   readonly told: string[] = [];
   /** The values of METALRAFT_SKIP for its next start. */
@@ -137,6 +145,11 @@ export class LedgerHost extends ReplicaHost {
     this.incarnation?.after(ms, task);
   }
 
+  /** Never resolves if its process ends first. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.after(ms, resolve));
+  }
+
   /** Kills the process, and starts none for this many ms, or until the next call. */
   stayDown(ms: number): void {
     const { world } = this;
@@ -152,6 +165,7 @@ export class LedgerHost extends ReplicaHost {
     this.volume.writesAtOnce = true;
     if (!this.hasJoined) this.code = this.#askedFor ?? world.activeCode;
     this.running = this.code;
+    this.startedAfter = oracle.lastIndex;
     this.isNew = !isRestart && this.listed === undefined;
     const digest = digestOf(this.code);
     world.log(`member ${id} starts with version ${this.code.version}${digest ? ` in bundle ${digest}` : ""}`);
@@ -214,8 +228,9 @@ export class LedgerHost extends ReplicaHost {
     };
     const isEdited = (index: number) => index === this.#editedIndex;
     const program = { ...code, ...traits, drifts: this.drifts, isEdited, onMigrated };
-    const own = () =>
-      settings.replicas.isDurable ? durableLedger(program, this.#file, isAlive) : plainLedger(program);
+    const wait = () => (traits.storeMs > 0 && isAlive() ? this.sleep(traits.storeMs) : undefined);
+    const disk = { file: this.#file, isAlive, wait };
+    const own = () => (settings.replicas.isDurable ? durableLedger(program, disk) : plainLedger(program));
     const [machine, bundle] = [driver === undefined ? own() : sqliteLedger(program, driver), digestOf(code)];
     const bundled = bundle === undefined ? machine : { ...machine, bundle };
     return this.handlers?.infect(bundled) ?? bundled;
@@ -228,7 +243,7 @@ export class LedgerHost extends ReplicaHost {
       if (fails) throw new Error("the migration fails");
     };
     world.aims.mark(this, run.isActivation ? "the migration at its activation" : "the rehearsal of a migration");
-    if (ms > 0 && world.canWait) return new Promise<void>((resolve) => this.after(ms, resolve)).then(end);
+    if (ms > 0 && world.canWait) return this.sleep(ms).then(end);
     if (ms > 0) this.pause(world.queue.now + ms * MICROSECONDS);
     return end();
   }
@@ -270,6 +285,8 @@ export class LedgerHost extends ReplicaHost {
       ...(listed === undefined && { join: { address, contact }, replaces }),
       restore: backup && (() => backup),
       writeBackup,
+      // A call that keeps its place for ever shows only with a low limit.
+      maxPending: MAX_PENDING,
       core: world.core,
       members: listed ?? [{ id, address }],
       transport: new DiallingTransport(world, incarnation, address, parts.record, this.oracle),
@@ -290,6 +307,8 @@ export class LedgerHost extends ReplicaHost {
     this.told.push(kind);
     if (this.state === "member") this.oracle.noticed(id, kind, message);
     if (this.handlers !== undefined) world.printed.push(message);
+    if (kind === "resynced" && !this.told.includes("resync-backup"))
+      world.violate("kept or given up", `member ${id} has replaced its state without a backup`);
     // The state of a peer would hide that.
     const isDeleted = [...this.kept].some(([digest, code]) => code === undefined && message.includes(digest));
     if (kind === "state-needed" && isDeleted) world.violate("kept bundles", message);
@@ -315,7 +334,12 @@ export class LedgerHost extends ReplicaHost {
     if (this.edit?.mayReplay === true && isChanged) return expect("edited replays stopped");
     const mayDiffer = oracle.state === "drifting" || oracle.state === "disputed";
     if (mayDiffer && (isChanged || cause instanceof StateNeededError)) return expect("split members stopped");
-    if (message.includes("the migration fails")) return expect("members stopped by a migration");
+    const hasPassed = ({ view }: LedgerHost) => (view?.shape ?? 0) > (this.replica?.version ?? 0);
+    const isLostWithThem =
+      world.hosts.some(hasPassed) && !world.hosts.some((each) => each.state !== "retired" && hasPassed(each));
+    if (isLostWithThem && message.includes("If all of those are lost"))
+      world.endAt("all members that have passed a migration are lost, which needs a restore");
+    if (message.includes("migrate()")) return expect("members stopped by a migration");
     // With `restore` and a list that has changed since, it derives another identity.
     const isRefusal = error instanceof LostDataError || error instanceof ForeignMajorityError;
     if (this.isEmptied && isRefusal) return expect("emptied replicas refused");

@@ -16,7 +16,7 @@ import type { Defect } from "./faulty-handlers.js";
 import { type Goal, type LedgerContext, LedgerHost, memberOf } from "./host.js";
 import { digestOf, type LedgerCode } from "./machine.js";
 import { LedgerOperator } from "./operator.js";
-import { Oracle } from "./oracle.js";
+import { type Limit, Oracle } from "./oracle.js";
 import type { LedgerSettings } from "./settings.js";
 import { findSqliteDriver } from "./sqlite-ledger.js";
 import { Standings } from "./standings.js";
@@ -66,7 +66,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     this.code = { version: 1, style: bundles === "founded" ? 1 : undefined };
     this.activeCode = this.code;
     const timerMs = isApplication === true ? this.random.pick([1, 300, 3000]) : undefined;
-    this.traits = { hasCallers: hasCarelessCaller, hasDigest: this.random.oneIn(2), timerMs };
+    const [hasDigest, storeMs] = [this.random.oneIn(2), this.random.pick([0, 1, 8])];
+    this.traits = { hasCallers: hasCarelessCaller, hasDigest, storeMs, timerMs };
     const listed = this.hosts.map(memberOf);
     for (const host of this.hosts) Object.assign(host, { code: this.code, hasJoined: true, listed });
   }
@@ -83,6 +84,15 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     return ++this.#items;
   }
 
+  endAt(limit: Limit): void {
+    if (this.isRunning) this.oracle.meet(limit);
+    this.isRunning = false;
+  }
+
+  override step(): Promise<boolean> {
+    return this.isRunning ? super.step() : Promise.resolve(false);
+  }
+
   log(text: string): void {
     if (this.#story.push(`${this.milliseconds} ms: ${text}`) > STORY_LINES) this.#story.shift();
   }
@@ -92,7 +102,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     const isServing = () => this.isServing;
     super.begin();
     for (let client = 0; client < clients; client++) this.spawn(this.callers.run(this.fork(), isServing));
-    if (replicas.isApplication === true) this.spawn(new RemoteClient(this, this.fork()).run(isServing));
+    if (replicas.isApplication === true && this.random.oneIn(2))
+      this.spawn(new RemoteClient(this, this.fork()).run(isServing));
     if (replicas.hasCarelessCaller === true) this.spawn(new CarelessCaller(this, this.fork()).run(isServing));
   }
 

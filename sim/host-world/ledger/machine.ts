@@ -14,6 +14,8 @@ export const REFUSE = "refuse";
 const ANY_CALLER: InputSchema = { "~standard": { version: 1, vendor: "ledger", validate: (value) => ({ value }) } };
 /** The ms for which the outbox's command `failed` postpones an item. */
 const POSTPONED_MS = 200;
+/** A durable ledger's snapshot has pieces of this size, so that a copy takes several requests. */
+const PIECE_BYTES = 100;
 
 export interface Ledger {
   items: number[];
@@ -187,22 +189,36 @@ export function plainLedger(program: LedgerProgram): Machine {
   return defineMachine({ ...definitionOf(program, plainLedger), initial }) as Machine;
 }
 
-/** @param isAlive whether the process can still write the file */
-export function durableLedger(program: LedgerProgram, file: LedgerFile, isAlive: () => boolean): Machine {
+/** The file of a durable ledger, as one process sees it. */
+export interface LedgerDisk {
+  readonly file: LedgerFile;
+  /** Whether the process can still write the file. */
+  isAlive(): boolean;
+  /** Takes the time of one call of the disk, if any. */
+  wait(): Promise<void> | undefined;
+}
+
+export function durableLedger(program: LedgerProgram, disk: LedgerDisk): Machine {
+  const { file, isAlive, wait } = disk;
   const copyOf = (store: LedgerFile) => ({ ...store, items: [...store.items], mail: [...store.mail] });
   const save = (store: LedgerFile) => isAlive() && Object.assign(file, copyOf(store));
   return defineDurableMachine({
-    ...definitionOf(program, (earlier) => durableLedger(earlier, file, isAlive)),
+    ...definitionOf(program, (earlier) => durableLedger(earlier, disk)),
     ...(program.hasDigest && { digest: (store: LedgerFile) => ({ ...copyOf(store), index: 0 }) }),
     open: () => copyOf(file),
     initial: (store: LedgerFile) => Object.assign(store, emptyLedger(program.version)),
     appliedIndex: ({ index }: LedgerFile) => index,
     async transaction(store: LedgerFile, index, apply) {
       await apply();
+      await wait();
       store.index = index;
       save(store);
     },
-    snapshot: (store: LedgerFile) => [encodeData(store)],
+    async *snapshot(store: LedgerFile, resume) {
+      const bytes = encodeData(store);
+      resume();
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES, await wait()) yield bytes.subarray(at, at + PIECE_BYTES);
+    },
     async restore(store: LedgerFile, snapshot) {
       const pieces: Uint8Array[] = [];
       for await (const piece of snapshot) pieces.push(piece);

@@ -28,6 +28,7 @@ export type Limit =
   | "a member forgets a command that the others have skipped"
   | "a resync gives effect to calls that were reported as skipped"
   | "a member leaves before it has reported its migration"
+  | "all members that have passed a migration are lost, which needs a restore"
   | "a member that joins during a roll-out lacks the active code"
   | "a failure of the disk takes the outcome of a keyed command";
 
@@ -86,6 +87,9 @@ export class Oracle {
   readonly #commands = new Map<number, Command>();
   /** By item, the result of its command. */
   readonly #results = new Map<number, number>();
+  /** By item, the replica that was called and the call's number; and by replica, the number of the last that has run. */
+  readonly #submissions = new Map<number, { readonly source: object; readonly number: number }>();
+  readonly #latest = new Map<object, number>();
   /** The items whose commands have failed definitely. */
   readonly #denied = new Set<number>();
 
@@ -192,6 +196,11 @@ export class Oracle {
     if (error !== undefined) return;
     if (this.#denied.has(item)) violate("definite errors", `runs item ${item}, whose command has failed definitely`);
     if (view.items.indexOf(item) < view.items.length - 1) violate("exactly once", `runs item ${item} a second time`);
+    const { number = 0, source } = this.#submissions.get(item) ?? {};
+    if (source !== undefined && !this.#results.has(item)) {
+      if (number < (this.#latest.get(source) ?? 0)) violate("order", `runs item ${item} after a later call's`);
+      this.#latest.set(source, number);
+    }
     this.#results.set(item, Number(result));
   }
 
@@ -217,6 +226,11 @@ export class Oracle {
   /** Whether a call has run while the members agreed on the effect of every command. */
   counts({ era }: Call): boolean {
     return era === this.#era && this.#state !== "disputed";
+  }
+
+  /** The commands of one replica take effect in the order of their calls. */
+  submitted(source: object, item: number): void {
+    this.#submissions.set(item, { source, number: this.#submissions.size });
   }
 
   /** The command with this item has returned. */

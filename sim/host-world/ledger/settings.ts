@@ -2,7 +2,7 @@
 
 import type { Capacity } from "../../../host/core/plan.js";
 import { Random } from "../../base/random.js";
-import type { HostFault } from "../kernel/faults.js";
+import { type HostFault, parseHostFaults } from "../kernel/faults.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 export interface ReplicaScenario {
@@ -41,10 +41,26 @@ export const SNAPSHOT_FAULTS = ["eio", "emfile", "enospc", "fsync-fail", "slow",
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition"] as const),
-  ...(["snapshot", "transfer", "membership", "log-loss", "move", "clock"] as const),
+  ...(["snapshot", "transfer", "membership", "log-loss", "move"] as const),
 ];
 /** By task, one in how many of those runs has it. */
-const TASKS = { disaster: 3, deploy: 2, migration: 3, split: 3, skip: 4, stall: 3, "bad-release": 2, "mix-up": 6 };
+const TASKS = {
+  deploy: 2,
+  "bad-release": 2,
+  migration: 3,
+  split: 3,
+  skip: 4,
+  disaster: 3,
+  stall: 3,
+  clock: 3,
+  "mix-up": 6,
+};
+/** One seed in ten has no task. Many calls meet frequent elections, and messages that come late. */
+const BUSY = {
+  faults: parseHostFaults("delay:10,duplicate:10,drop:5,transfer:5,partition,pause"),
+  thinking: 20,
+  chaos: 200,
+};
 /** The aimed runs take these tasks in turn. */
 const AIMED: readonly HostFault[] = [
   ...(["migration", "membership", "split", "bad-release", "migration", "deploy"] as const),
@@ -73,6 +89,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
     clients: random.pick(task === undefined ? [1, 2, 4] : [1, 2]),
     thinking: random.pick(task === undefined ? [30, 100, 300] : [100, 300]),
     chaos: random.pick(task === undefined ? [300, 600, 1500] : [600]),
+    ...(seed % 10 === 5 && { ...BUSY, nodes: 3 }),
     snapshotEntries: random.pick([0, 0, 20, 100]),
     replicas: {
       isDurable,

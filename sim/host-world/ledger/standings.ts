@@ -84,6 +84,8 @@ export class Standings {
       if (SENDS_NO_STATE.includes(name)) this.world.spawn(this.#askForState(host, replica, period));
     }
     if (name !== "sound" && replica.isReady) this.#violate(host, name, "is ready");
+    if (name === "sound" && replica.operations.appliedIndex < host.startedAfter && replica.isReady)
+      this.#violate(host, name, "lacks a command from before its start");
     const waitsSince = Math.max(host.handlers?.waiting?.since ?? now, host.resumesAt);
     // A replica whose node has stopped abandons its handler, and may take a while to close its store.
     if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name) && replica.node.status.running)

@@ -12,6 +12,8 @@ import { WRITE_FAULTS } from "../settings.js";
 
 /** The ms after which a client turns to its next call. */
 const CALL_MS = 1000;
+/** The ms by which a time limit may end late. */
+const LATENESS_MS = 50;
 const PATIENT = { timeout: Number.POSITIVE_INFINITY };
 /** The cluster keeps this many sessions, and each start of a member opens one. */
 const MAX_SESSIONS = 64;
@@ -34,7 +36,7 @@ export class Callers {
       (host) => this.append(host),
       (host) => this.append(host, world.nextItem(), { timeout: 1 + random.below(200) }),
       (host) => this.#appendAndAbort(host, random.below(50)),
-      (host) => this.#appendInOrder(host),
+      (host) => this.#appendSeveral(host, random),
       (host) => this.#appendAndSee(host),
       (host) => (world.settings.replicas.isApplication ? this.#appendWithKey(host, random) : this.append(host)),
       (host) => this.read(host, parity()),
@@ -71,14 +73,12 @@ export class Callers {
     await this.append(host, this.world.nextItem(), { signal: controller.signal });
   }
 
-  /** Commands take effect in the order of their calls. */
-  async #appendInOrder(host: LedgerHost): Promise<void> {
-    const { oracle } = host;
-    const call = oracle.begin([]);
-    const ends = await Promise.all([1, 2, 3].map(() => this.#command(host, "append", this.world.nextItem(), PATIENT)));
-    const lengths = ends.flatMap(({ ending, value }) => (ending === "ok" ? Number(value) : []));
-    if (oracle.counts(call) && lengths.some((length, at) => length < (lengths[at - 1] ?? 0)))
-      this.world.violate("order", `member ${host.id} runs consecutive calls at the positions ${lengths}`);
+  /** Several commands, some of them in one batch. */
+  async #appendSeveral(host: LedgerHost, random: Rng): Promise<void> {
+    for (let count = 0; count < 4; count++) {
+      void this.append(host);
+      if (random.oneIn(2)) await this.world.sleep(1);
+    }
   }
 
   /** A local query sees its member's own commands. */
@@ -143,10 +143,15 @@ export class Callers {
   /** @param call that of the first attempt, for a retry with a key */
   async #command(host: LedgerHost, name: string, item: number, options: CommandOptions, call = host.oracle.begin()) {
     const { id, oracle, up } = host;
+    // A command that not all members have may wait, and one with a key may be a repeat.
+    if (up !== undefined && name === "append" && options.key === undefined) oracle.submitted(up, item);
+    const deadline = this.world.milliseconds + (options.timeout ?? Number.POSITIVE_INFINITY);
     const end = await this.#call(host, `the command with item ${item}`, ({ commands }) =>
       commands[name]?.(item, options),
     );
     const { ending, error, value } = end;
+    if (ending !== "late" && this.world.milliseconds > Math.max(deadline, host.resumesAt) + LATENESS_MS)
+      this.world.violate("progress", `member ${id} lets a command outlast its time limit`);
     if (ending === "ok") oracle.acknowledged(call, id, item, value);
     const isDefinite = error instanceof RaftError ? error.definite : ending === "CommandSkippedError";
     if (isDefinite && options.key === undefined) oracle.denied(call, item);

@@ -30,6 +30,9 @@ export async function deployBundles(task: Task): Promise<void> {
     // The loss of one member must not activate a release from which there is no way back.
     const behind = isAdoption || next.version > world.code.version ? 2 : 1;
     await roll(next, task.joined.slice(Math.max(behind, random.below(1 + world.members.length))));
+    // A member that is down holds the activation up too.
+    for (const host of random.oneIn(2) ? task.joined.slice(0, 1) : []) host.stayDown(MAX_PAUSE_MS);
+    await world.sleep(random.below(2 * MAX_PAUSE_MS));
     const isAbandoned = random.oneIn(2);
     next = isAbandoned || isAdoption ? world.code : draw();
     world.probe(isAbandoned ? "roll-outs abandoned" : "roll-outs overtaken");

@@ -81,6 +81,8 @@ export async function tryWrongPrevious(task: Task): Promise<void> {
   await task.until(`member ${host.id} to notice its wrong previous`, async () => {
     await task.callers.appendPlainly(host);
     const { up } = host;
+    // A snapshot of the wrong state must not outlast the healing.
+    up?.node.snapshot().catch(() => undefined);
     if (up?.unreadyReason?.includes("serves no calls") !== true) return isGone();
     return (await world.within(TRIAL_MS, () => up.operations.parts.record.durable())).kind === "ok";
   });

@@ -38,6 +38,8 @@ export async function migrate(task: Task): Promise<void> {
       isPoisoned ||= isSlowpoke;
       return { ms: isSlowpoke ? slowMs : 0, fails: isBad };
     }
+    if (kind === "broken")
+      world.violate("migrations", `member ${member} runs a migration that has failed its rehearsal`);
     const isVictim = victims === "all" || (victims === "some" ? member % 2 === parity : isLeader);
     const isUnavailable = kind === "service" && isVictim && !tried.has(member);
     tried.add(member);

@@ -70,13 +70,15 @@ export async function mixUp(task: Task): Promise<void> {
 /** The clock of one member is a year ahead for a while, or behind. */
 export async function stepClock(task: Task): Promise<void> {
   const { random, world } = task;
-  const host = task.pickMember();
+  const host = task.pickLeader();
   // Of two clocks, the earlier one counts.
   const isBehind = task.joined.length > 3 && random.oneIn(2);
   if (task.joined.length < 3) return;
   task.report("clock", `the clock of member ${host.id} is a year ${isBehind ? "behind" : "ahead"}`);
+  const { skew } = host;
   host.skew = isBehind ? -YEAR_MS : YEAR_MS;
+  await task.callers.append(host);
   await world.sleep(VISIT_MS);
-  host.skew = 0;
+  host.skew = skew;
   await world.sleep(VISIT_MS);
 }

@@ -106,9 +106,10 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
     source = preferred !== undefined && isFit(preferred) ? preferred : random.pick(task.joined.filter(isFit));
     return order(task, source, task.pickMember());
   });
-  // If the source is lost, the operator chooses another one, or only removes it.
+  if (random.oneIn(5)) source.stayDown(REQUEST_MS);
+  // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
   const reorders = random.oneIn(2);
-  const isUseless = () => (source.state !== "member" && reorders) || source.up?.unreadyReason?.includes("previous");
+  const isUseless = () => (source.up === undefined ? reorders : source.up.unreadyReason?.includes("previous"));
   await task.until("the end of a resync", async () => {
     await tend(task);
     return completedSource(world.members) !== undefined || isUseless();

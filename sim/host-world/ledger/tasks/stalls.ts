@@ -11,9 +11,7 @@ const SLOW_KINDS = ["append", "items", "all"] as const;
 
 /** On one member, often the leader, a command or a query stalls, or all commands are slow for a while. */
 export function slowDown(task: Task): Promise<void> {
-  const { random, world } = task;
-  const leader = random.oneIn(3) ? undefined : world.members.find(({ up }) => up?.isLeader);
-  return slowHandlers(task, leader ?? task.pickMember(), random.pick(SLOW_KINDS));
+  return slowHandlers(task, task.pickLeader(), task.random.pick(SLOW_KINDS));
 }
 
 async function slowHandlers(task: Task, host: LedgerHost, kind: (typeof SLOW_KINDS)[number]): Promise<void> {

@@ -30,6 +30,12 @@ export class Task {
     return this.random.pick(this.joined);
   }
 
+  /** Mostly the leader, and otherwise any member. */
+  pickLeader(): LedgerHost {
+    const leader = this.joined.find(({ id }) => id === this.world.leaderId());
+    return leader === undefined || this.random.oneIn(3) ? this.pickMember() : leader;
+  }
+
   /** Counts the task among the faults, and adds it to the story. */
   report(fault: Parameters<LedgerContext["faults"]["count"]>[0], what: string): void {
     this.world.faults.count(fault, () => what);
