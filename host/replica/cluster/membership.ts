@@ -7,7 +7,7 @@
 
 import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
-import { ask, type ClusterContext, serve } from "../../member/context.js";
+import { ask, serve } from "../../member/context.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -18,6 +18,7 @@ import {
 } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { ProgramContext } from "../context.js";
 import type { EarlierPrograms } from "../copying/earlier-programs.js";
 import type { MachineVersion, Versions } from "../state/versions.js";
 
@@ -60,11 +61,11 @@ export interface ChangeLimits {
 export class MemberChanges {
   /** Whether this successor has started as a voter, and does not know yet that it will stay one. */
   isUnconfirmed = false;
-  readonly #context: ClusterContext;
+  readonly #context: ProgramContext;
   readonly #versions: Versions;
 
   constructor(
-    context: ClusterContext,
+    context: ProgramContext,
     versions: Versions,
     private readonly states: Pick<EarlierPrograms, "hasOnlyState" | "prepareJoin">,
   ) {
@@ -224,7 +225,7 @@ export class MemberChanges {
   }
 
   async #add(id: NodeId, { address, release, replaces }: JoinRequest): Promise<Response> {
-    const { node } = this.#context;
+    const { node, phases } = this.#context;
     const isReplacing = replaces !== undefined && node.roles(replaces) !== 0;
     if (node.roles(id) !== 0) {
       if (replaces !== undefined) await this.#promote(id, replaces);
@@ -235,7 +236,8 @@ export class MemberChanges {
       return { error: `there is no member ${replaces} to replace: the members are ${members.join(", ")}` };
     }
     const error = this.#versions.checkJoin(release);
-    if (error !== undefined) return { error };
+    // After a restart, the version is that of an earlier entry until the machine has caught up.
+    if (error !== undefined) return phases.hasReached("checking") ? { error } : {};
     const other = node
       .members()
       .find((member) => member.address === address && address !== "" && member.id !== replaces);

@@ -1,9 +1,12 @@
 /** Members that join while something else goes wrong. */
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { sleep } from "../../../../host/base/runtime.js";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { defineMachine, type Machine, MemorySnapshotStore, type Replica } from "../../../../host/index.js";
 import { StateTransfer } from "../../../../host/replica/copying/state-transfer.js";
+import { journal } from "../machines.js";
+import { Bundled } from "../upgrades/bundled.js";
 import { Copies, type Store } from "./copies.js";
 
 /** Version 2, whose migration passes each member's rehearsal and fails at the activation. */
@@ -175,4 +178,19 @@ describe("members that have joined earlier", () => {
     await cluster.sleep(3000);
     expect(cluster.versions).toEqual([2, 2, 2]);
   });
+});
+
+it("a leader that is still replaying its log refuses no member for its bundle", async () => {
+  const cluster = new Bundled(2);
+  const earlier = { ...journal, bundle: "a" } as Machine;
+  const active = { ...earlier, bundle: "b" };
+  await cluster.startAll(earlier);
+  await cluster.crash(1, 2);
+  await cluster.startAll(active);
+  await cluster.until(() => cluster.told.includes("has activated bundle b"));
+  await cluster.crash(1, 2);
+  const load = () => sleep(cluster.runtime, 2000).then(() => earlier);
+  const bundles = { digests: ["a", "b"], load, remove() {} };
+  await cluster.settle(Promise.all(cluster.ids.map((id) => cluster.open(active, id, { bundles }))));
+  expect((await cluster.start(active, 3, { contact: 1 })).members).toHaveLength(3);
 });
