@@ -125,6 +125,10 @@ function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord
     const { before, own } = renewal;
     const firstChanged = before.loss?.dropped[0]?.first ?? before.lastIndex + 1;
     const kept = Object.entries(facts.versionEntries ?? {}).filter(([index]) => Number(index) <= before.lastIndex);
+    // Later indexes will have other entries. And no peer is left on which a migration has passed, so it must run here again.
+    const failures = Object.entries(facts.failedActivations ?? {}).filter(
+      ([index, failure]) => Number(index) <= before.lastIndex && failure !== "stands",
+    );
     // Commands have other outcomes after a gap.
     if (firstChanged <= before.lastIndex && fileSystem.list(directory).includes(OUTCOMES_FILE))
       await fileSystem.remove(`${directory}/${OUTCOMES_FILE}`);
@@ -135,6 +139,7 @@ function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord
       hasLeft: false,
       address: facts.address && own.address,
       versionEntries: Object.fromEntries(kept),
+      failedActivations: failures.length === 0 ? undefined : Object.fromEntries(failures),
       intactIndex: Math.min(firstChanged - 1, facts.intactIndex ?? firstChanged),
     });
   };

@@ -1,4 +1,4 @@
-/** Mutants of joins, and of copies of a state. A test on the virtual clock catches each. */
+/** Mutants of joins, and of copies of a state. */
 
 import type { HostMutant } from "../mutant.js";
 
@@ -53,6 +53,16 @@ const JOINS: readonly Row[] = [
     MEMBERSHIP, "if (changePending) continue;", ""],
   ["makes-a-learner-ready", "A successor that has lost its promotion is not ready.", "promotion is dropped",
     MEMBERSHIP, "this.isUnconfirmed = true;", ""],
+  ["is-refused-by-a-stale-leader", "A leader refuses a member's program only once it knows the active one.", "still replaying",
+    MEMBERSHIP, 'phases.hasReached("checking")', "true"],
+];
+
+// biome-ignore format: a table
+const RECOVERIES: readonly Row[] = [
+  ["is-awaited-after-a-recovery", "A recovered member waits for no peer on which a migration has passed.", "forgets the results",
+    "host/recovery/records.ts", ' && failure !== "stands"', ""],
+  ["cancels-an-entry-of-another-cluster", "A recovery forgets the activations beyond its log.", "forgets the results",
+    "host/recovery/records.ts", "Number(index) <= before.lastIndex && failure", "failure"],
 ];
 
 function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
@@ -63,9 +73,13 @@ function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
     text,
     instead,
     replicas: true,
-    tests: [`tests/host/replica/copying/${test}.test.ts`],
+    tests: [`tests/host/${test}.test.ts`],
     title,
   }));
 }
 
-export const COPY_MUTANTS: readonly HostMutant[] = [...mutantsOf(TRANSFERS, "transfers"), ...mutantsOf(JOINS, "joins")];
+export const COPY_MUTANTS: readonly HostMutant[] = [
+  ...mutantsOf(TRANSFERS, "replica/copying/transfers"),
+  ...mutantsOf(JOINS, "replica/copying/joins"),
+  ...mutantsOf(RECOVERIES, "recovery/stopped-member"),
+];

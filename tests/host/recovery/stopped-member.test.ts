@@ -97,6 +97,16 @@ test("a lost activation comes back with its own version", async () => {
   expect(await (await start(data, second)).queries.lines()).toEqual(["FIRST", "SECOND", "THIRD"]);
 });
 
+test("a recovery forgets the results of activations that only the old cluster could have honoured", async () => {
+  const data = await filled();
+  const record = recordIn(data);
+  const founding = Math.max(...Object.keys(record.facts.versionEntries ?? {}).map(Number));
+  await record.update({ failedActivations: { 1: "cancelled", [founding]: "stands", 100: "cancelled" } });
+  await recover(data);
+  expect(await (await start(data)).queries.lines()).toEqual(LINES);
+  expect(recordIn(data).facts.failedActivations).toEqual({ 1: "cancelled" });
+});
+
 test("a client's commands survive the loss of the entry that opens its session", async () => {
   const data = temporaryDirectory();
   const replica = (await start(data)) as unknown as RunningReplica;
