@@ -68,7 +68,7 @@ export class Resync implements PeerSubscriber {
     return this.#isPending ? `member ${this.context.id} is copying the state of member ${this.order.from}` : undefined;
   }
 
-  /** Whether this member is saving a copy of the source. A snapshot from the leader, who may be pending too, spoils it. */
+  /** Whether this member is saving a copy of the source. A snapshot from a leader, who may be pending, spoils it. */
   get hasCopy(): boolean {
     return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
   }
@@ -102,7 +102,7 @@ export class Resync implements PeerSubscriber {
     this.#merge(resync);
   }
 
-  /** @param next overrules this member's order, and may have been given without knowledge of that or of this member */
+  /** @param next a higher order, which may have been given without knowledge of this member or of its order */
   #reportConflicts(next: ResyncOrder): void {
     const { id, notice, phases, record } = this.context;
     const { from, number } = this.order;
@@ -249,7 +249,7 @@ export class Resync implements PeerSubscriber {
     return false;
   }
 
-  /** Whether the source is removed for good, no peer has or may soon offer its state, and no lower member is pending. */
+  /** Whether the source is removed for good, no peer has its state, and no member with a lower id is pending. */
   get #succeedsSource(): boolean {
     const { id, node, peers } = this.context;
     const yields = (peer: NodeId) => {

@@ -65,8 +65,13 @@ export class Replay {
     private readonly options: ReplayOptions,
     readonly store: StateStore,
     stalls: StallMonitor,
+    until: number,
   ) {
     const { machine, onCommand } = options;
+    // The activation of `upgrade` may get the index of a later one that has failed.
+    const failures = Object.entries(options.stored.record.failedActivations ?? {}).filter(
+      ([at]) => Number(at) <= until,
+    );
     const journal = new ComparingJournal(options.journal);
     const observer = { applied: (command: AppliedCommand) => onCommand(command, journal.isLastSame) };
     this.#interpreter = new Interpreter({
@@ -77,7 +82,7 @@ export class Replay {
       storedIndex: 0,
       observer,
       journal,
-      failedActivations: options.stored.record.failedActivations,
+      failedActivations: Object.fromEntries(failures),
       skips: new Skips({ facts: options.stored.record }),
       rules: new SkipRules({ facts: options.stored.record }),
       onActivated: (before, index) => {
@@ -107,7 +112,7 @@ export class Replay {
         );
       }
       await limitStalls(options.onStall, async (stalls) => {
-        const replay = new Replay(options, store, stalls);
+        const replay = new Replay(options, store, stalls, until);
         await replay.#play(base, until);
         await use?.(replay);
       });

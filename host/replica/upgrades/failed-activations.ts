@@ -105,7 +105,7 @@ export class FailedActivations implements PeerSubscriber {
     return true;
   }
 
-  /** Whether an earlier run has got past an activation. Peers and callers may rely on that, so a replay must not cancel it. */
+  /** Whether an earlier run has got past an activation. Peers and callers may rely on that, so it must stand. */
   #hasPassedBefore(index: number): boolean {
     const { interpreter, record } = this.context;
     return index <= Math.max(record.facts.migratedAt ?? 0, interpreter.journal.last);

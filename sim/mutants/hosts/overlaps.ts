@@ -71,6 +71,15 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     title: "the state from before a resync",
   },
   {
+    name: "overlap-inspect-meets-a-later-failure",
+    rule: "An inspection ignores the failed activations after its last index.",
+    file: "host/replica/inspection/replay.ts",
+    text: "Number(at) <= until",
+    instead: "Number(at) <= until + 1",
+    tests: ["tests/host/replica/inspection/inspect.test.ts"],
+    title: "just before an activation that has failed",
+  },
+  {
     ...RESYNC,
     name: "overlap-minority-overrules-a-resync",
     rule: "A resync that a majority has begun overrules one that was begun without a majority.",

@@ -13,6 +13,7 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { beforeEach, describe, expect, it } from "vitest";
 import { defineMachine, startReplica } from "../../../../host/index.js";
+import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import { startServer } from "../../../../host/server/index.js";
 import { makeProject } from "../../../support/processes/example.js";
 import { runCli } from "../../../support/processes/harness.js";
@@ -161,6 +162,14 @@ describe("metalraft inspect of a replica", () => {
       code: 1,
       stderr: expect.stringContaining("too many"),
     });
+  });
+
+  it("runs a migration on the state just before an activation that has failed", async () => {
+    const [file, index] = [path("data/replica.json"), Number(indexes[2])];
+    const note = { read: () => readFileSync(file, "utf8"), write: async (text: string) => writeFileSync(file, text) };
+    await new ReplicaRecord(note, "counter", 1).update({ failedActivations: { [index]: "cancelled" } });
+    const upgrade = machine("version: 2, migrate(state) { state.unit = 'm' }");
+    expect((await inspect(...upgrade, "--until", `${index - 1}`)).stdout).toContain("count: 21, unit: 'm'");
   });
 
   it("lists the key of a command, so that it can be sent again as it was", async () => {

@@ -61,8 +61,8 @@ class Shop extends Bundled {
   }
 }
 
-async function found(size = 3): Promise<Shop> {
-  const cluster = new Shop(size);
+async function found(): Promise<Shop> {
+  const cluster = new Shop(3);
   await cluster.startAll(cluster.old);
   await cluster.command(1, "add", "first");
   return cluster;
@@ -102,12 +102,14 @@ it("a cluster comes back that release 1.0.0 has left in a failing migration", as
 });
 
 it("a store that cannot undo its migration stops once, and not at every start", async () => {
-  const cluster = await found(1);
+  const cluster = new Shop(1);
+  const old = cluster.release("a", { version: 1, snapshot: () => [] });
+  const faulty = cluster.release("b", { migrate: fail, snapshot: () => [] });
+  await cluster.start(old, 1);
+  await cluster.command(1, "add", "first");
   await cluster.stop(1);
-  await expect(cluster.start(cluster.release("d", { migrate: fail, snapshot: () => [] }), 1)).rejects.toThrow(
-    "a bad line",
-  );
-  await cluster.start(cluster.old, 1);
+  await expect(cluster.start(faulty, 1)).rejects.toThrow(/a bad line.*Start this member again/);
+  await cluster.start(old, 1);
   await cluster.expectServed(1);
 });
 
