@@ -125,7 +125,7 @@ function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord
     const { before, own } = renewal;
     const firstChanged = before.loss?.dropped[0]?.first ?? before.lastIndex + 1;
     const kept = Object.entries(facts.versionEntries ?? {}).filter(([index]) => Number(index) <= before.lastIndex);
-    // Later indexes will have other entries. And no peer is left on which a migration has passed, so it must run here again.
+    // Later indexes will have other entries. A migration that has passed only on a lost peer must run here again.
     const failures = Object.entries(facts.failedActivations ?? {}).filter(
       ([index, failure]) => Number(index) <= before.lastIndex && failure !== "stands",
     );

@@ -90,7 +90,8 @@ export class EarlierPrograms {
       if (mustCopy ? await this.replacement.replace(index) : isSettled) break;
       this.fault = `member ${id} waits for a member that can send its state`;
       const hint =
-        "start the others, or remove those that are lost. If an activation waits for this member, remove it, and join again afterwards";
+        "start the others, or remove those that are lost. " +
+        "If an activation waits for this member, remove it, and join again afterwards";
       if (!signal.aborted) notices.once({ kind: "state-needed", message: `${this.fault}: ${hint}` });
     }
     this.fault = undefined;

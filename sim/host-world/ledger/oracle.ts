@@ -87,7 +87,7 @@ export class Oracle {
   readonly #commands = new Map<number, Command>();
   /** By item, the result of its command. */
   readonly #results = new Map<number, number>();
-  /** By item, the replica that was called and the call's number; and by replica, the number of the last that has run. */
+  /** The replica and number of each item's call, and the number of each replica's last call that has run. */
   readonly #submissions = new Map<number, { readonly source: object; readonly number: number }>();
   readonly #latest = new Map<object, number>();
   /** The items whose commands have failed definitely. */

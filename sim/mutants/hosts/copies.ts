@@ -53,13 +53,13 @@ const JOINS: readonly Row[] = [
     MEMBERSHIP, "if (changePending) continue;", ""],
   ["makes-a-learner-ready", "A successor that has lost its promotion is not ready.", "promotion is dropped",
     MEMBERSHIP, "this.isUnconfirmed = true;", ""],
-  ["is-refused-by-a-stale-leader", "A leader refuses a member's program only once it knows the active one.", "still replaying",
+  ["is-refused-by-a-stale-leader", "A leader refuses a program only once it knows the active one.", "still replaying",
     MEMBERSHIP, 'phases.hasReached("checking")', "true"],
 ];
 
 // biome-ignore format: a table
 const RECOVERIES: readonly Row[] = [
-  ["is-awaited-after-a-recovery", "A recovered member waits for no peer on which a migration has passed.", "forgets the results",
+  ["is-awaited-after-a-recovery", "A recovered member waits for no lost peer's migration.", "forgets the results",
     "host/recovery/records.ts", ' && failure !== "stands"', ""],
   ["cancels-an-entry-of-another-cluster", "A recovery forgets the activations beyond its log.", "forgets the results",
     "host/recovery/records.ts", "Number(index) <= before.lastIndex && failure", "failure"],

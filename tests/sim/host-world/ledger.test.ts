@@ -17,8 +17,10 @@ async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes:
   const missed = new Set(probes);
   for (let seed = 1; missed.size > 0 && seed <= MAX_SEEDS; seed++) {
     const replicas = { isDurable: seed % 3 > 0, isApplication: seed % 2 === 0, ...scenario };
-    const steps = scenario.isAimed ? 12_000 : 2500;
-    const settings = { seed, nodes: 3, clients: 1, thinking: 200, snapshotEntries: 0, steps, replicas };
+    const steps = scenario.isAimed || scenario.bundles === "adopted" ? 12_000 : 2500;
+    // A member deletes a bundle only once its snapshots cover the commands of that bundle.
+    const snapshotEntries = scenario.bundles === "adopted" ? 10 : 0;
+    const settings = { seed, nodes: 3, clients: 1, thinking: 200, snapshotEntries, steps, replicas };
     const result = await runHostWorld({ ...settings, faults: parseHostFaults(faults) });
     expect(result.detail, `seed ${seed}`).toBeNull();
     for (const probe of Object.keys(result.probes)) missed.delete(probe);

@@ -146,8 +146,8 @@ describe("members that have joined earlier", () => {
     defineMachine({
       name: "list",
       initial: (): string[] => [],
-      commands: { add: (lines, line: string) => lines.push(line) },
-      queries: { lines: (lines) => lines },
+      commands: { add: (lines: string[], line: string) => lines.push(line) },
+      queries: { lines: (lines: string[]) => lines },
       ...more,
     }) as Machine;
 

@@ -168,7 +168,7 @@ describe("metalraft inspect of a replica", () => {
     const [file, index] = [path("data/replica.json"), Number(indexes[2])];
     const note = { read: () => readFileSync(file, "utf8"), write: async (text: string) => writeFileSync(file, text) };
     await new ReplicaRecord(note, "counter", 1).update({ failedActivations: { [index]: "cancelled" } });
-    const upgrade = machine("version: 2, migrate(state) { state.unit = 'm' }");
+    const upgrade = machine("version: 2, previous: defineMachine(first), migrate(state) { state.unit = 'm' }");
     expect((await inspect(...upgrade, "--until", `${index - 1}`)).stdout).toContain("count: 21, unit: 'm'");
   });
 
