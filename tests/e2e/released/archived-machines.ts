@@ -107,6 +107,20 @@ export const store = defineDurableMachine({
   queries: { all: (db) => VIEWS.map((view) => rowsOf(db, view).map((row) => row.join("|"))) },
 });
 
+/** 1.0.0 ran both scripts as one, so the second has deleted the note that the first had inserted. */
+export const notes = defineDurableMachine({
+  name: "notes",
+  ...sqliteStore(openDatabase),
+  migrations: [
+    `CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE notes (owner REFERENCES users ON DELETE CASCADE);
+     INSERT INTO users VALUES (1); INSERT INTO notes VALUES (1)`,
+    `CREATE TABLE next (id INTEGER PRIMARY KEY); INSERT INTO next SELECT id FROM users; DROP TABLE users;
+     ALTER TABLE next RENAME TO users`,
+  ],
+  commands: { add: (db) => Number(db.prepare("INSERT INTO notes VALUES (1)").run().lastInsertRowid) },
+  queries: { all: (db) => db.prepare("SELECT owner FROM notes").all() },
+});
+
 function rowsOf(db: Database, selection: string): unknown[][] {
   return db.prepare(`SELECT ${selection}`).all().map(Object.values);
 }

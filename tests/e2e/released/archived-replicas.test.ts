@@ -8,7 +8,7 @@ import { callHandler, KeyReusedError, loadMachine, type Replica } from "../../..
 import { loadBundle } from "../../../host/machine/bundle/load.js";
 import { BETTER_SQLITE, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { Archive } from "./archive.js";
-import { desk, jobs, offices, store } from "./archived-machines.js";
+import { desk, jobs, notes, offices, store } from "./archived-machines.js";
 
 const outcomeOf = (call: Promise<unknown> | undefined) =>
   call?.then(
@@ -162,3 +162,15 @@ describe("bundles, as their releases built them", () => {
     expect(await commands["lend"]?.("faulty", { key: "faulty" })).toBe(length + 1);
   });
 });
+
+it.for(["kept", "deleted"])(
+  "1.0.0: a list of migrations has its old result if the database is %s",
+  async (is, test) => {
+    test.skip(...WITHOUT_SQLITE);
+    const archive = new Archive("1.0.0");
+    if (is === "deleted") rmSync(archive.path("notes/machine"), { recursive: true });
+    const replicas = await archive.start(notes, "notes");
+    await expectResult(replicas, "all", archive.expected("notes"));
+    expect(await replicas[0]?.commands["add"]?.()).toBe(2);
+  },
+);
