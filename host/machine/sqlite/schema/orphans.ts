@@ -4,7 +4,7 @@
  */
 
 import { isStoreFailure } from "../../store-errors.js";
-import { type Queryable, selectNumber, selectRows } from "../driver.js";
+import { type Queryable, selectNumber, selectRows, selectValue } from "../driver.js";
 import { quoteName, quoteText } from "../sql-text.js";
 
 /** The rows of one table that refer to the same missing row. */
@@ -39,7 +39,7 @@ export class OrphanCheck {
 
   constructor(private readonly db: Queryable) {
     this.#tables = tablesOf(db);
-    this.#orphans = this.#tables.flatMap((table) => {
+    this.#orphans = (isFreeOfOrphans(db) ? [] : this.#tables).flatMap((table) => {
       try {
         return orphansOf(db, table);
       } catch (error) {
@@ -59,6 +59,7 @@ export class OrphanCheck {
    * @param now a check that has just been constructed. It saves a search, and tolerates a "foreign key mismatch"
    */
   findNew(now?: OrphanCheck): Orphans | undefined {
+    if (now ? now.#orphans.length === 0 : isFreeOfOrphans(this.db)) return undefined;
     const tables = tablesOf(this.db);
     const kept = new Set(tables.filter((name) => this.#tables.includes(name)).map((name) => name.toLowerCase()));
     // A table that has gone may have been renamed to any new table.
@@ -76,6 +77,16 @@ export class OrphanCheck {
       for (const orphans of found) if (add(orphans, -orphans.count) < 0) return orphans;
     }
     return undefined;
+  }
+}
+
+/** One statement for all tables, because a new database is checked after each of its scripts. */
+function isFreeOfOrphans(db: Queryable): boolean {
+  try {
+    return selectValue(db, "SELECT 1 FROM pragma_foreign_key_check") === undefined;
+  } catch (error) {
+    if (isStoreFailure(error)) throw error;
+    return false;
   }
 }
 
