@@ -8,12 +8,12 @@ import { isPromise, type StoreNotice } from "../machine.js";
 import { refuseClosedCall } from "./closed-calls.js";
 import type { Executable, SqliteDatabase, Statement } from "./driver.js";
 import { lateStatements, strayWriteNotice } from "./late-statements.js";
-import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
+import { BEGIN, COMMIT, KEYWORD, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { observeOpening } from "./opening.js";
 import { QueryScope } from "./query-scope.js";
 import type { Scope, Sql } from "./scope.js";
 import { outline, splitScript } from "./sql-text.js";
-import { canCacheStatements, StatementCache } from "./statement-cache.js";
+import { canCacheStatements, isCacheable, MAX_STATEMENTS, StatementCache } from "./statement-cache.js";
 import { MENTIONS_STATISTICS, statisticsNotice } from "./statistics.js";
 
 /** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
@@ -44,6 +44,8 @@ export class Connection<Database extends SqliteDatabase> {
   /** That of the database, with a final separator. Empty unless the connection serves commands. */
   directory = "";
   readonly #prepared = new Map<string, Statement>();
+  /** Recent SQL that has no keyword of transactions, so {@link nest} leaves it alone. */
+  readonly #admitted = new Map<string, Sql>();
   readonly #iterators: Iterator<unknown>[] = [];
   /** Undefined if the application may have changed the pragma. */
   #isReadOnly: boolean | undefined = false;
@@ -51,6 +53,8 @@ export class Connection<Database extends SqliteDatabase> {
   /** Whether SQLite may have loaded statistics that a rollback has taken out of the file. */
   #hasAnalyzed = false;
   #canCache: boolean;
+  /** Whether a SQL function can run statements of its own. better-sqlite3 refuses those. */
+  readonly #allowsNesting: boolean;
   #cache: StatementCache | undefined;
   #notice: ((notice: StoreNotice) => void) | undefined;
   /** The first notice of each kind. */
@@ -61,6 +65,7 @@ export class Connection<Database extends SqliteDatabase> {
     const exec: (sql: string, ...rest: unknown[]) => unknown = db.exec.bind(db);
     this.raw = { exec, prepare };
     this.#canCache = canCacheStatements(db);
+    this.#allowsNesting = !(this.#canCache && "unsafeMode" in db);
     db.exec = (text, ...rest) => {
       if (!this.#isWriting) return this.#runScript(text, (part) => exec(part, ...rest));
       const sql = this.#admit(text);
@@ -176,9 +181,8 @@ export class Connection<Database extends SqliteDatabase> {
     else statement.run(...parameters);
   }
 
-  /** Like {@link run}, for a pragma that gives a number. */
-  readPragma(name: string): number {
-    return Number(Reflect.get(Object(this.#statementOf(`PRAGMA ${name}`).get()), name));
+  readSchemaVersion(): number {
+    return Number(Object(this.#statementOf("PRAGMA schema_version").get()).schema_version);
   }
 
   /** Ends the iterators and the transaction that are still open. */
@@ -256,6 +260,15 @@ export class Connection<Database extends SqliteDatabase> {
   }
 
   #admit(text: string): Sql {
+    const known = this.#admitted.get(text);
+    if (known !== undefined) return known;
+    if (isCacheable(text) && !KEYWORD.test(text)) {
+      if (this.#admitted.size === MAX_STATEMENTS) this.#admitted.clear();
+      const described = this.#describe(text);
+      const sql = { ...described, isOrdinary: !described.isStructural && !/\bRELEASE\b/i.test(text) };
+      this.#admitted.set(text, sql);
+      return sql;
+    }
     const nested = this.isVerbatim ? text : nest(text);
     if (nested === text) return this.#describe(text);
     this.hasSeenVacuum ||= nested.includes(VACUUM_TABLE);
@@ -298,7 +311,7 @@ export class Connection<Database extends SqliteDatabase> {
       // It only reads this database, and `query_only` refuses it all the same.
       if (!this.#isWriting && /^VACUUM( [^ ]+)? INTO\b/i.test(outline(sql.text))) return this.allowingWrites(call);
     }
-    return this.scope === undefined ? call() : this.scope.run(sql, call);
+    return this.scope === undefined ? call() : this.scope.run(sql, call, !sql.isOrdinary || this.#allowsNesting);
   }
 
   #track(statement: Statement & { [WRAPPED]?: true }, sql: Sql): void {

@@ -11,7 +11,7 @@ export const COMMIT = "RELEASE metalraft";
 /** {@link COMMIT} must follow, to end the savepoint. */
 export const ROLLBACK = "ROLLBACK TO metalraft";
 
-const KEYWORD = /\b(BEGIN|COMMIT|END|ROLLBACK|VACUUM)\b/i;
+export const KEYWORD = /\b(BEGIN|COMMIT|END|ROLLBACK|VACUUM)\b/i;
 const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
   [/^BEGIN(\s+(DEFERRED|IMMEDIATE|EXCLUSIVE))?(\s+TRANSACTION(\s+\w+)?)?$/i, BEGIN],
   [/^(COMMIT|END)(\s+TRANSACTION(\s+\w+)?)?$/i, COMMIT],

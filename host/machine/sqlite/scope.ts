@@ -7,10 +7,15 @@ export interface Sql {
   readonly isStructural: boolean;
   /** Whether it has a BEGIN that has become a savepoint. */
   readonly begins: boolean;
+  /** Set if it is known to be neither structural nor about transactions or savepoints. */
+  readonly isOrdinary?: boolean;
 }
 
 /** A transaction or a query. */
 export interface Scope {
-  /** Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled. */
-  run<Result>(sql: Sql, call: () => Result): Result;
+  /**
+   * Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled.
+   * @param mayEnd whether the call can end a transaction without throwing
+   */
+  run<Result>(sql: Sql, call: () => Result, mayEnd: boolean): Result;
 }

@@ -16,12 +16,14 @@
 import type { SqliteDatabase, Statement } from "./driver.js";
 
 /** A compiled statement takes a few kilobytes, or some tens of times its text. */
-const MAX_STATEMENTS = 256;
+export const MAX_STATEMENTS = 256;
 const MAX_TEXT_LENGTH = 4096;
 
 const EXECUTIONS = new Set<PropertyKey>(["run", "get", "all"]);
 const CONSTANTS = new Set<PropertyKey>(["database", "reader", "readonly", "source", "sourceSQL"]);
 const MODES = new Set<PropertyKey>(["pluck", "raw", "expand", "safeIntegers", "setReadBigInts", "setReturnArrays"]);
+/** Begins the key of a statement with a mode. The key of any other statement is its text. */
+const WITH_MODE = "\0";
 const LOAN = Symbol("loan");
 
 interface Shared {
@@ -57,8 +59,12 @@ export function canCacheStatements(db: SqliteDatabase): boolean {
   return "sourceSQL" in statement || ("source" in statement && "expand" in statement);
 }
 
+export function isCacheable(text: unknown): boolean {
+  return typeof text === "string" && text.length <= MAX_TEXT_LENGTH && text[0] !== WITH_MODE;
+}
+
 export class StatementCache {
-  /** In the order of their last use. */
+  /** In the order of their last use. To save work, a use counts only while the cache is full. */
   readonly #entries = new Map<string, Shared>();
   /** A ring of the latest loans since {@link resume}. */
   #loans: Loan[] = [];
@@ -70,8 +76,8 @@ export class StatementCache {
   constructor(private readonly compile: (text: string) => Statement) {}
 
   prepare(text: string): Statement {
-    if (this.#isSuspended || typeof text !== "string" || text.length > MAX_TEXT_LENGTH) return this.compile(text);
-    const shared = this.#borrow(` ${text}`, () => this.compile(text));
+    if (this.#isSuspended || !isCacheable(text)) return this.compile(text);
+    const shared = this.#borrow(text, () => this.compile(text));
     this.#prototype ??= this.#prototypeFor(shared.statement);
     const handle: Handle = Object.create(this.#prototype);
     handle[LOAN] = { text, statement: shared.statement, shared };
@@ -100,8 +106,10 @@ export class StatementCache {
   }
 
   #borrow(key: string, create: () => Statement): Shared {
-    const shared = this.#entries.get(key) ?? { key, statement: create(), borrowers: 0, isRunning: false };
+    const cached = this.#entries.get(key);
+    const shared = cached ?? { key, statement: create(), borrowers: 0, isRunning: false };
     shared.borrowers++;
+    if (cached !== undefined && this.#entries.size < MAX_STATEMENTS) return shared;
     this.#entries.delete(key);
     this.#entries.set(key, shared);
     if (this.#entries.size > MAX_STATEMENTS) this.#entries.delete(this.#entries.keys().next().value as string);
@@ -146,7 +154,7 @@ export class StatementCache {
     }
     const isFirstMode = MODES.has(method) && loan.mode === undefined && args.every((arg) => typeof arg === "boolean");
     if (!isFirstMode || !this.#isCached(shared)) return invoke(this.#own(loan), method, args);
-    loan.shared = this.#borrow(`${String(method)}(${args}) ${loan.text}`, () => {
+    loan.shared = this.#borrow(`${WITH_MODE}${String(method)}(${args}) ${loan.text}`, () => {
       invoke(this.#own(loan), method, args);
       return loan.statement;
     });
@@ -174,7 +182,7 @@ export class StatementCache {
 }
 
 function invoke(statement: Statement, method: PropertyKey, args: unknown[]): unknown {
-  return Reflect.apply(Reflect.get(statement, method), statement, args);
+  return Reflect.apply(Object(statement)[method], statement, args);
 }
 
 /** An iterator of `node:sqlite` binds at once, and runs nothing until it is read. */

@@ -51,7 +51,7 @@ export class TransactionScope implements Scope {
       throw isOfClosedDriver(error) ? new ClosedConnectionError({ cause: error }) : error;
     } finally {
       // A rehearsal always returns a promise, and its migration must behave alike.
-      await lateStatements(connection, applying !== undefined || this.#isMigration);
+      await lateStatements(connection, applying !== undefined || this.#isMigration());
       connection.scope = undefined;
       connection.isVerbatim = false;
       connection.closeIterators();
@@ -61,7 +61,7 @@ export class TransactionScope implements Scope {
     this.#rejoin();
     if (this.isUndone) this.#ifSavepoint(UNDO);
     // A command that has ended between BEGIN and COMMIT keeps nothing of that part.
-    else if (this.#hasBegun && !this.#isMigration) this.#ifSavepoint(ROLLBACK);
+    else if (this.#hasBegun && !this.#isMigration()) this.#ifSavepoint(ROLLBACK);
     // This also ends the savepoints that the application has left open.
     const isReleased = this.#ifSavepoint(RELEASE);
     if (isReleased && !this.isUndone) return;
@@ -71,23 +71,25 @@ export class TransactionScope implements Scope {
     connection.run(STORE_INDEX, this.index);
   }
 
-  run<Result>(sql: Sql, call: () => Result): Result {
+  run<Result>(sql: Sql, call: () => Result, mayEnd: boolean): Result {
     if (this.failure !== undefined) throw this.failure;
     this.#hasBegun ||= sql.begins;
+    let hasThrown = false;
     try {
       this.#rejoin();
       if (sql.isStructural && this.kind !== "verbatim") this.#admit(sql.text);
       return call();
     } catch (error) {
+      hasThrown = true;
       if (isFatalIfCaught(this.connection.raw, error)) this.failure = error;
       throw error;
     } finally {
       // At once, because a driver's own `transaction()` would commit its part outside of ours.
-      if (!this.connection.isInTransaction) this.#checkLoss();
+      if ((mayEnd || hasThrown) && !this.connection.isInTransaction) this.#checkLoss();
     }
   }
 
-  get #isMigration(): boolean {
+  #isMigration(): boolean {
     return this.kind === "migration" || this.kind === "rehearsal";
   }
 
@@ -107,7 +109,7 @@ export class TransactionScope implements Scope {
   #rejoin(): void {
     const { connection } = this;
     if (connection.isInTransaction) return;
-    if (this.#isMigration) throw new Error("a statement has rolled the migration back");
+    if (this.#isMigration()) throw new Error("a statement has rolled the migration back");
     this.#checkLoss();
     if (this.failure !== undefined) throw this.failure;
     connection.closeIterators();

@@ -181,7 +181,7 @@ export class Transactions {
       this.#verdict = {
         allowsSharing: selectNumber(connection.raw, OBSTACLES) === 0,
         structuralCalls: connection.structuralCalls,
-        schemaVersion: connection.readPragma("schema_version"),
+        schemaVersion: connection.readSchemaVersion(),
       };
     }
     return this.#verdict?.allowsSharing === true;
@@ -191,7 +191,7 @@ export class Transactions {
     const { connection } = this;
     return (
       this.#verdict?.structuralCalls === connection.structuralCalls &&
-      this.#verdict.schemaVersion === connection.readPragma("schema_version")
+      this.#verdict.schemaVersion === connection.readSchemaVersion()
     );
   }
 }

@@ -90,7 +90,66 @@ describe("transactions", () => {
   });
 });
 
+describe("the guards of a statement that has run before", () => {
+  it.each(["prepare", "run"])("notice at its %s that an unwrapped call has ended the transaction", async (when) => {
+    const { db, file, outside, run } = await open();
+    const prepare = () => db.prepare("SELECT 1");
+    await run(() => void prepare().get());
+    await run(() => {
+      const earlier = prepare();
+      file.writer.raw.exec("ROLLBACK");
+      void (when === "prepare" ? prepare() : earlier.get());
+      file.writer.raw.exec(add(2));
+      expect(usersIn(outside)).toBe("1");
+    });
+    expect([usersIn(outside), storedIndexOf(outside)]).toEqual(["1,2", 3]);
+  });
+
+  it("notice at once that it has rolled a batch back, even if the command catches the error", async () => {
+    const { db, file, outside, run, transactions } = await open();
+    await run(`CREATE TABLE notes (id); INSERT INTO notes VALUES (1)`);
+    await transactions.batch(async () => {
+      await run(add(2));
+      await run(() => {
+        // No wrapper sees the text of this trigger, so the statement looks ordinary.
+        file.writer.raw.exec("CREATE TEMP TRIGGER no BEFORE DELETE ON notes BEGIN SELECT RAISE(ROLLBACK, 'no'); END");
+        expect(() => db.prepare("DELETE FROM notes").run()).toThrow("no");
+        file.writer.raw.exec(add(3));
+      });
+    });
+    expect(usersIn(outside)).toBe("1,2,3");
+  });
+
+  it("turn its COMMIT into a savepoint, although an entry of 0.2.0 has run it as it is", async () => {
+    const { db, outside, run } = await open();
+    await run("COMMIT", "verbatim");
+    await run(() => {
+      for (const sql of ["BEGIN", add(2), "COMMIT"]) db.exec(sql);
+      expect(usersIn(outside)).toBe("1");
+    });
+  });
+
+  it("keep it from writing in a query, and from dropping dependent rows", async () => {
+    const { db, file, run } = await open();
+    const touch = () => void db.prepare("UPDATE orders SET user = 1").run();
+    for (let use = 0; use < 2; use++) {
+      await run(touch);
+      await expect(file.writer.read(touch)).rejects.toThrow("a query may write only");
+      await expect(run("PRAGMA foreign_keys = OFF; DROP TABLE users")).rejects.toThrow("rows of orders");
+    }
+  });
+});
+
 describe("the statement cache", () => {
+  it("takes no text for the key of a statement with a mode", async () => {
+    const { db, run } = await open();
+    const mode = "safeIntegers" in db.prepare("SELECT 1") ? "safeIntegers" : "setReadBigInts";
+    await run(() => {
+      Object(db.prepare("SELECT 1"))[mode](true);
+      for (const start of ["", "\0"]) expect(() => db.prepare(`${start}${mode}(true) SELECT 1`).get()).toThrow();
+    });
+  });
+
   it("forgets a statement whose table is dropped", async () => {
     const { db, run } = await open();
     for (let use = 0; use < 2; use++) await run(() => void db.prepare("SELECT * FROM orders"));
