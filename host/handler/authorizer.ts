@@ -23,9 +23,10 @@ export class Authorizer {
    * @throws {HttpError | NotAppliedError}
    */
   async callerOf(context: CallContext, call: RequestedCall): Promise<unknown> {
-    const verdict = await this.#ask(context, call);
+    const subject = `${call.kind} "${call.name}"`;
+    const verdict = await this.#ask(context, call, subject);
     // Any falsy value refuses, such as the "" of `header && userOf(header)`.
-    if (!verdict) throw refusal(verdict, `${call.kind} "${call.name}"`);
+    if (!verdict) throw refusal(verdict, subject);
     return verdict === true ? undefined : verdict;
   }
 
@@ -36,15 +37,18 @@ export class Authorizer {
   async checkSession(context: CallContext, commands: Iterable<string>): Promise<void> {
     let isLoggedIn = true;
     for (const name of commands) {
-      const verdict = await this.#ask(context, { kind: "command", name });
+      const verdict = await this.#ask(context, { kind: "command", name }, "commands");
       if (verdict) return;
       isLoggedIn &&= verdict === false;
     }
     throw refusal(isLoggedIn ? false : undefined, "commands");
   }
 
-  /** @throws {NotAppliedError} that invites a retry, and lacks the text of the application's error */
-  async #ask(context: CallContext, call: RequestedCall): Promise<unknown> {
+  /**
+   * @param subject what the client has asked for. A client that opens a session has named no command yet
+   * @throws {NotAppliedError} that invites a retry, and lacks the text of the application's error
+   */
+  async #ask(context: CallContext, call: RequestedCall, subject: string): Promise<unknown> {
     const { authorize } = this;
     const request = context.webRequest();
     try {
@@ -52,7 +56,6 @@ export class Authorizer {
       return isPromise(verdict) ? await this.#within(context.timeLeft(), verdict) : verdict;
     } catch (error) {
       if (error instanceof WithheldContextError) throw notLoggedIn(error.message);
-      const subject = `${call.kind} "${call.name}"`;
       // A stop ends the queries that `authorize` makes, and the program may have closed its other resources too.
       if (this.target.isStopping !== true)
         this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${describeError(error)}` });
@@ -77,7 +80,8 @@ function withServerContext(call: RequestedCall, { origin, request, serverContext
   // Middleware has turned the cookies into a session, which a page that only "*" allows must not use.
   const isWithheld = !origin.allowsCookies && request.headers.cookie !== undefined;
   // The field is not enumerable, because applications log the call, and a server's request has cycles and secrets.
-  return Object.defineProperty({ ...call }, "context", { get: isWithheld ? withholdContext : () => serverContext });
+  const field = isWithheld ? { get: withholdContext } : { value: serverContext };
+  return Object.defineProperty({ ...call }, "context", field);
 }
 
 function withholdContext(): never {

@@ -34,13 +34,14 @@ export function toWebRequest(request: FromWeb, withCookies: boolean): Request {
   const { headers, method, original, socket, url } = request;
   if (original !== undefined && withCookies) return original;
   const scheme = socket !== undefined && "encrypted" in socket ? "https" : "http";
-  const entries = Object.entries(headers)
-    .filter(([name]) => !name.startsWith(":") && (withCookies || name !== "cookie"))
-    .map(([name, value]): [string, string] => [name, String(value)]);
   try {
     // The host comes from the client, and must not bring a path of its own.
     const origin = new URL(`${scheme}://${headers.host ?? "localhost"}`).origin;
-    return new Request(original?.url ?? origin + url, { method, headers: entries });
+    const copy = new Request(original?.url ?? origin + url, { method });
+    // This is cheaper than the constructor's conversion of a list.
+    for (const [name, value] of Object.entries(headers))
+      if (!name.startsWith(":") && (withCookies || name !== "cookie")) copy.headers.append(name, String(value));
+    return copy;
   } catch {
     throw badRequest("the request's host or one of its headers is not valid");
   }

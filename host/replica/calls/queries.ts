@@ -63,9 +63,9 @@ export interface EncodedQuery {
 
 interface Pending extends EncodedQuery {
   readonly purpose: Purpose;
-  readonly delivery: Delivery | undefined;
+  delivery: Delivery | undefined;
   readonly isLocal: boolean;
-  readonly admission: Admission | undefined;
+  admission: Admission | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** Why it has not run yet. */
@@ -349,12 +349,12 @@ export class QueryRunner {
   #detach(pending: Pending, result: unknown, begun: number): Outcome {
     const { delivery, name, purpose } = pending;
     const subject = `query "${name}"`;
+    // An asynchronous query may outlast its caller, who has then released the delivery.
+    if (!this.#pending.has(pending)) return { result: undefined };
     if (purpose === "call" && delivery === undefined) return { result: copyData(result, subject, "result") };
     checkData(result, subject, "result");
     if (delivery === undefined)
       return { result: { bytes: encodeData(result), ms: this.#options.runtime.now() - begun } };
-    // An asynchronous query may outlast its caller, who has then released the delivery.
-    if (!this.#pending.has(pending)) return { result: undefined };
     const encoded = delivery.pack(result, this.#estimateOf(name));
     return encoded === undefined ? { error: noRoomError(subject) } : { result: encoded };
   }
@@ -377,6 +377,9 @@ export class QueryRunner {
     this.#waiting.delete(pending);
     if (this.#deferred.size > 0) this.#deferred.delete(pending);
     if (pending.admission !== undefined) this.#options.limits.release(pending.admission);
+    // Both lead to the caller's whole request, which must not stay in memory for as long as this record does.
+    pending.delivery = undefined;
+    pending.admission = undefined;
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);
   }

@@ -122,6 +122,11 @@ describe.each(ADAPTERS)("authorize at %s", (adapter) => {
     expect(noticesOf("authorize-failed")).toEqual([`authorize failed for query "user": ${SECRET}`]);
   });
 
+  it("names no command if it fails for a session", async () => {
+    const reply = await openSession(await serve(adapter, { authorize }), { cookie: "throws" });
+    expect(JSON.stringify(reply)).toContain('"commands could not be authorized: try again"');
+  });
+
   it("gets cookies from listed origins, and none from those that only * allows", async () => {
     const { post, request } = await serve(adapter, { authorize, allowedOrigins: [PARTNER, "*"] });
     const other = await post("queries/user", undefined, { ...ADA, origin: "https://other.example" });
