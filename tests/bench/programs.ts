@@ -1,14 +1,18 @@
 /** Builds the comparisons' programs in other languages, whose sources are under tests/bench/. */
 
 import { spawnSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Where the programs are built. */
 export const BUILT = `${ROOT}build/bench`;
-/** Installed for the tests in tests/runtimes/. */
-export const SQLITE_DRIVER = `${ROOT}build/runtimes/node_modules/better-sqlite3`;
+const NEWEST_DRIVER = `${ROOT}build/runtimes-newest/node_modules/better-sqlite3`;
+/** Installed for the tests in tests/runtimes/. The newest release is the starter's, and runs on any Node from 22.14 on. */
+export const SQLITE_DRIVER =
+  Number(process.versions["napi"]) >= 10 && existsSync(NEWEST_DRIVER)
+    ? NEWEST_DRIVER
+    : `${ROOT}build/runtimes/node_modules/better-sqlite3`;
 
 /** For each tool, the argument that makes it print its version, and how to get it. */
 const TOOLS = {

@@ -72,7 +72,7 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
   {
     name: "calls",
     summary: "the CPU time of calls, connect beside the server, and live queries",
-    flags: "[--rounds n] [--costs] [--against checkout]",
+    flags: "[--rounds n] [--costs] [--starter] [--against checkout]",
   },
   { name: "live", summary: "the delay of a live query, by the number of readers", flags: "[--only words]" },
 ];

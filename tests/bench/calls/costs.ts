@@ -45,6 +45,11 @@ interface Job {
   run(): unknown;
 }
 
+/** Sends queries with the input 7 from another process. */
+export async function sendQueries(url: string, count: number): Promise<void> {
+  await promisify(execFile)(process.execPath, [REQUESTER, url, String(count)]);
+}
+
 /** Runs the jobs in turn, and takes the least time of each. The first job is the floor of the others. */
 async function compare(rounds: number, jobs: readonly Job[]): Promise<string[]> {
   const least = jobs.map(() => Number.POSITIVE_INFINITY);
@@ -125,7 +130,7 @@ async function smallQueryCosts(replica: TableReplica, url: string, rounds: numbe
     name,
     runs: 1,
     size: SMALL_QUERIES,
-    run: () => promisify(execFile)(process.execPath, [REQUESTER, `${origin}/v1/queries/row`, String(SMALL_QUERIES)]),
+    run: () => sendQueries(`${origin}/v1/queries/row`, SMALL_QUERIES),
   });
   return compare(rounds, [
     job("**a small query** at a bare `node:http` server", bareUrl),

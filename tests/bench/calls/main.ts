@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- --calls`: the CPU time of single calls, `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is
- * three durable processes. `--costs` stops after the first table.
+ * three durable processes. `--costs` stops after the first table. `--starter` measures the starter's commands and queries instead.
  */
 
 import { existsSync } from "node:fs";
@@ -11,13 +11,15 @@ import { runDurable } from "../../../host/cli/bench/durable.js";
 import { connect } from "../../../host/client/replica/index.js";
 import { BenchError, runBenchmark } from "../programs.js";
 import { Cluster, type Sample } from "../replicas/cluster.js";
-import { measureCosts } from "./costs.js";
+import { measureCosts, sendQueries } from "./costs.js";
 
 const IN_FLIGHT = 64;
 const WATCHERS = 1000;
 const PAYLOAD = new Uint8Array(128);
 const WRITES = 30_000;
 const TURN_MS = 3000;
+const STARTER_IN_FLIGHT = 1024;
+const QUERIES = 20_000;
 const MEMBER = fileURLToPath(new URL("../replicas/member.js", import.meta.url));
 
 /** @returns commands a second */
@@ -60,11 +62,11 @@ async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sa
   }
 }
 
-function startCheckout(directory: string): Promise<Cluster> {
+function startCheckout(directory: string, kind = "bytes"): Promise<Cluster> {
   const library = pathToFileURL(`${directory}/dist/host/index.js`);
   if (!existsSync(library))
     throw new BenchError(`--against takes a built checkout, and there is no ${fileURLToPath(library)}`);
-  return Cluster.start([process.execPath, MEMBER, `bytes ${library}`]);
+  return Cluster.start([process.execPath, MEMBER, `${kind} ${library}`]);
 }
 
 /** A machine without timers, keys, schemas or a port, on this library and on that of another checkout. */
@@ -80,7 +82,34 @@ async function compare(cluster: Cluster, other: Cluster, rounds: number): Promis
   ];
 }
 
-function median(samples: readonly Sample[]): number {
+/** The clusters take turns, and the first turn of each is a warm-up. */
+async function measureStarter(rounds: number, against: string | undefined): Promise<string> {
+  const other = against === undefined ? [] : [await startCheckout(against, "starter")];
+  const clusters = [...other, await Cluster.start([process.execPath, MEMBER, "starter"])];
+  const inTurns = async (name: string, turn: (cluster: Cluster, at: number) => Promise<Pick<Sample, "rate">>) => {
+    const samples = clusters.map((): Pick<Sample, "rate">[] => []);
+    for (let round = 0; round <= rounds; round++)
+      for (const [at, cluster] of clusters.entries()) samples[at]?.push(await turn(cluster, at));
+    const rates = samples.map((each) => median(each.slice(1)));
+    return rates.map((rate, at) => row(at < other.length ? `${name}, other checkout` : name, rate, rates[0] ?? 0));
+  };
+  try {
+    const commands = await inTurns(`commands, ${STARTER_IN_FLIGHT} in flight`, (cluster) =>
+      cluster.load("leader", STARTER_IN_FLIGHT, TURN_MS),
+    );
+    const urls = await Promise.all(clusters.map((cluster) => cluster.ask("leader", "serve")));
+    const queries = await inTurns("queries over HTTP", async (_, at) => {
+      const begun = performance.now();
+      await sendQueries(`${urls[at]}/v1/queries/booking`, QUERIES);
+      return { rate: (QUERIES * 1000) / (performance.now() - begun) };
+    });
+    return ["| in the starter's style | calls a second | ratio |", "|---|---|---|", ...commands, ...queries].join("\n");
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+function median(samples: readonly Pick<Sample, "rate">[]): number {
   return samples.map(({ rate }) => rate).sort((a, b) => a - b)[samples.length >> 1] ?? 0;
 }
 
@@ -115,10 +144,16 @@ async function measure(cluster: Cluster, rounds: number, against: string | undef
 
 await runBenchmark(async () => {
   const { values } = parseArgs({
-    options: { rounds: { type: "string", default: "5" }, against: { type: "string" }, costs: { type: "boolean" } },
+    options: {
+      rounds: { type: "string", default: "5" },
+      against: { type: "string" },
+      costs: { type: "boolean" },
+      starter: { type: "boolean" },
+    },
   });
   const rounds = Number(values.rounds);
   if (!Number.isInteger(rounds) || rounds < 1) throw new BenchError("--rounds takes a whole number from 1 on");
+  if (values.starter === true) return measureStarter(rounds, values.against);
   process.stdout.write(`${await measureCosts(rounds)}\n\n`);
   if (values.costs === true) return undefined;
   const cluster = await Cluster.start([process.execPath, MEMBER, "bytes"]);

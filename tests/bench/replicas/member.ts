@@ -1,6 +1,7 @@
 /**
- * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite" or "node", the id, a directory, and the three
- * addresses. It answers each line of its input. The members in peers/ answer the first three. "bytes URL" takes the library from that URL.
+ * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite", "starter" or "node", the id, a directory, and the
+ * three addresses. It answers each line of its input. The members in peers/ answer the first three. "bytes URL" and "starter URL" take the
+ * library from that URL.
  *
  *   role          "leader", "follower" or "none"
  *   cpu           the CPU time of the process so far, in microseconds
@@ -25,6 +26,7 @@ import {
   WalStorage,
 } from "../../../host/index.js";
 import { SQLITE_DRIVER } from "../programs.js";
+import { startStarter } from "./starter.js";
 
 const COMMAND = new Uint8Array(128).fill(7);
 /** About as long as the command, as JSON. */
@@ -174,7 +176,12 @@ async function respond(member: Member, line: string): Promise<string | number | 
   return leader === id ? "leader" : leader === 0 ? "none" : "follower";
 }
 
-const member = await (kind === "node" ? startAsNode() : kind === "sqlite" ? startWithSqlite() : startAsReplica());
+const STARTS: Record<string, () => Promise<Member>> = {
+  node: startAsNode,
+  sqlite: startWithSqlite,
+  starter: async () => startStarter(await import(library), { id, data: directory, members }),
+};
+const member = await (STARTS[kind ?? ""] ?? startAsReplica)();
 for await (const line of createInterface({ input: process.stdin }))
   process.stdout.write(`${await respond(member, line)}\n`);
 await member.node.stop();
