@@ -1,16 +1,19 @@
 /** The starter's settings, proxy and units, without an installed project. */
 
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { connect } from "../../../host/client/replica/index.js";
 import { block, deployFile, IDS } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
 import { snippet } from "../../e2e/guide/snippets.js";
-import { serve } from "../../host/server/replica/served.js";
+import { type counter, serve } from "../../host/server/replica/served.js";
 import { ROOT } from "../../support/processes/example.js";
+import { freePort } from "../../support/processes/ports.js";
 import { startProxy } from "./nginx.js";
 
 async function settingsWith(variables: Record<string, string>) {
@@ -63,27 +66,77 @@ it("a page gets the script of its release, while calls go to all members", async
     expect(new Set(await Promise.all([...IDS, ...IDS].map(call))).size).toBe(3);
 });
 
-it("nginx never repeats a POST, and replaces a visitor's X-Forwarded-For", async () => {
+it("nginx never repeats a POST, keeps no connection, and replaces a visitor's X-Forwarded-For", async () => {
   const seen: string[] = [];
   const { open } = await proxyTo(() => ({ headers, url = "" }, response) => {
-    seen.push(`${url} from ${headers["x-forwarded-for"]}`);
+    seen.push(`${url} from ${headers["x-forwarded-for"]}, ${headers.connection}`);
     if (url === "/crash") response.destroy();
     else response.writeHead(Number(url.slice(1))).end();
   });
   const paths = ["/crash", "/404", "/503"];
   for (const path of paths) await text(open("POST", path, { "x-forwarded-for": "192.0.2.1" }).end());
-  expect(seen).toEqual(paths.map((path) => `${path} from 127.0.0.1`));
+  expect(seen).toEqual(paths.map((path) => `${path} from 127.0.0.1, close`));
 });
 
-it("with a slash, nginx reaches a port of serveReplica", async () => {
+const HAS_IPV6 = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === "::1"));
+
+it.runIf(HAS_IPV6)("as the guide installs it, nginx redirects to the public address, also over IPv6", async () => {
+  const reader = new Reader();
+  await reader.type(block("certs --node 1"));
+  reader.write("site.conf", deployFile("nginx.conf"));
+  const install = block("conf.d").replace("deploy/nginx", "site").replaceAll("/etc/nginx/conf.d/", "");
+  await reader.type(install.replace(/^nginx .*/m, ""));
+  const [http, https] = [await reader.port("http"), await reader.port("https")];
+  const site = await reader.localized(readFileSync(join(reader.directory, "app.conf"), "utf8"));
+  await startProxy(reader, site.replace("[::]:80", `[::1]:${http}`).replace("[::]:443", `[::1]:${https}`));
+  const visit = (host: string, url: string) =>
+    reader.type(`curl -gksS -o /dev/null -w '%{http_code} %{redirect_url}' -H 'Host: ${host}' '${url}/a?b'`);
+  for (const host of ["example.org", "www.example.org"])
+    expect(await visit(host, `http://[::1]:${http}`)).toBe("301 https://example.org/a?b");
+  for (const host of ["www.example.org", "example.net"])
+    expect(await visit(host, `https://[::1]:${https}`)).toBe("301 https://example.org/a?b");
+  expect(await visit("example.org", `https://[::1]:${https}`), "no member runs").toBe("502 ");
+});
+
+/** Starts nginx in front of a port of `serveReplica`. */
+async function proxyToReplica(edit = (site: string) => site) {
   const [reader, { url }] = [new Reader(), await serve()];
   await reader.type(block("certs --node 1"));
   const site = deployFile("nginx.conf")
     .replace(/[\d.]+:3000/g, new URL(url).host)
     .replace("location /", "location /api/")
     .replace("http://members;", "http://members/;");
-  const { post } = await startProxy(reader, site);
+  return startProxy(reader, edit(site));
+}
+
+it("with a slash, nginx reaches a port of serveReplica", async () => {
+  const { post } = await proxyToReplica();
   expect(JSON.parse(await post("commands/add", "2"))).toEqual({ result: 2 });
+});
+
+it("calls and live queries survive the rate limit", async () => {
+  const front = `127.0.0.1:${await freePort()}`;
+  await proxyToReplica((site) =>
+    site.replace("limit_req zone", `listen ${front}; $&`).replace("50r/s", "1r/s").replace(" burst=1000 nodelay", ""),
+  );
+  const limited = new Set<string>();
+  const client = connect<typeof counter>(`http://${front}/api`, {
+    timeout: Number.POSITIVE_INFINITY,
+    async fetch(url, init) {
+      // Other visitors use up the limit before the first request to each route.
+      while (!limited.has(url)) if ((await fetch(url)).status === 429) break;
+      const response = await fetch(url, init);
+      if (response.status === 429) limited.add(url);
+      return response;
+    },
+  });
+  onTestFinished(() => client.close());
+  const counts = client.watch.count();
+  expect((await counts.next()).value).toBe(0);
+  expect(await client.commands.add(2)).toBe(2);
+  expect((await counts.next()).value).toBe(2);
+  expect(await client.queries.count()).toBe(2);
+  expect(limited.size).toBeGreaterThan(0);
 });
 
 it.runIf(existsSync("/usr/bin/systemd-analyze"))("systemd accepts the units", async () => {

@@ -10,7 +10,10 @@ import { startService } from "../service.js";
 
 /** A whole configuration, in which the site listens at `front` with the certificate of node 1. */
 export function nginxConfiguration(site: string, front: string): string {
-  const local = site.replace("listen 443", `listen ${front}`).replaceAll("/etc/app/site", "certs/node-1");
+  const local = site
+    .replace("listen 443", `listen ${front}`)
+    .replace("listen 80;", "listen unix:http.sock;")
+    .replaceAll("/etc/app/site", "certs/node-1");
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
   const http = `access_log off; ${paths.join(" ")} ${local}`;
   return `daemon off; master_process off; pid nginx.pid; events {} http { ${http} }`;

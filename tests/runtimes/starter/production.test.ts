@@ -90,8 +90,11 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   await installStarter(terminal);
   for (const wrong of ["ID=2", "MEMBERS=a:1,b:1", "MEMBERS=1=a:1,1=b:1", "HTTP=3000", "WEBHOOK=http://a:b@localhost"])
     expect(await terminal.run(`${wrong} node dist/server.js`, 1)).toContain(`Error: ${wrong.split("=")[0]} `);
+  const { ExecStartPre = "" } = settingsOf(deployFile("app-backup.service"));
+  const beforeBackup = terminal.start(ExecStartPre.replace(/^-/, ""));
+  await beforeBackup.prints(/curl: \(7\)/);
   const single = terminal.start("npm start");
-  await single.prints(/serves/);
+  expect((await beforeBackup.ended)[0]).toBe(0);
   const book = `curl --fail 10.0.0.1:3000/api/v1/commands/book -d '${BOOKING}'`;
   await reader.type(book, block("metalraft backup"), book);
   await single.prints(/outbox-failed.*WEBHOOK is not set/);

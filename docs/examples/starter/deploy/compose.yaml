@@ -3,6 +3,11 @@
 # To deploy a release, restart one member at a time:
 #   for id in 1 2 3; do docker compose up --build --wait member-$id || break; done
 #   docker compose exec member-1 metalraft rollout dist/machine
+# To take a backup, write it to /data, where the container's user may write, and move it out:
+#   docker compose exec member-1 metalraft backup /data/monday.backup
+#   docker compose cp member-1:/data/monday.backup . && docker compose exec member-1 rm /data/monday.backup
+# For metrics, put ADMIN=0.0.0.0:8201 into .env, and one random value as both ADMIN_TOKEN and METALRAFT_TOKEN.
+# A Prometheus on this file's network can then scrape member-1:8201, member-2:8201 and member-3:8201.
 # To publish the site, list the three ports below in nginx.conf.
 
 # The volumes are named after this. Choose a name that is unique on the host, and keep it.
@@ -17,6 +22,7 @@ x-settings: &settings
 x-member: &member
   build: { context: .., dockerfile: deploy/Dockerfile }
   # Further settings, such as WEBHOOK, and a login's SECRET and PUBLIC_URL.
+  # Put each value in single quotes, or Compose takes a $ in it for a variable.
   env_file: [{ path: .env, required: false }]
   init: true
   restart: unless-stopped
