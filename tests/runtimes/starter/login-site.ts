@@ -10,10 +10,13 @@ import { vi } from "vitest";
 import { IDS } from "../../e2e/guide/hosts.js";
 import type { Lifetime } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
+import { Network } from "./network.js";
 import { nginxConfiguration } from "./nginx.js";
 import { Terminal, TIMEOUT } from "./terminal.js";
 
 const WEBHOOK_OFFSET = 10;
+/** The statuses with which the mail service refuses these recipients. */
+const REFUSALS: Record<string, number> = { "typo@example.org": 422, "denied@example.org": 401 };
 
 export class Site {
   readonly terminal: Terminal;
@@ -21,16 +24,19 @@ export class Site {
   readonly mails: { to: string | null; text: string }[] = [];
   /** Every process of a member so far. */
   readonly processes: ({ id: number } & ReturnType<Terminal["start"]>)[] = [];
+  readonly network = new Network();
   #visitors = 0;
 
   static async create(lifetime: Lifetime): Promise<Site> {
-    const site = new Site(await freePort(WEBHOOK_OFFSET + 1), lifetime);
+    const site = new Site(await freePort(WEBHOOK_OFFSET + 1 + IDS.length), lifetime);
     const webhook = createServer(async (request, response) => {
-      site.mails.push(JSON.parse(await text(request)));
-      response.end();
+      const mail = JSON.parse(await text(request));
+      site.mails.push(mail);
+      response.writeHead(REFUSALS[mail.to] ?? 200).end();
     });
     lifetime(() => webhook.close());
     await once(webhook.listen(site.port + WEBHOOK_OFFSET, "127.0.0.1"), "listening");
+    for (const id of IDS) await site.network.addRelay(id, site.port + 6 + id, site.port + 10 + id, lifetime);
     return site;
   }
 
@@ -58,7 +64,8 @@ export class Site {
     const members = IDS.map((id) => `${id}=${this.address(6 + id)}`).join();
     for (const id of ids) {
       const own = `ID=${id} MEMBERS=${members} DATA=data/${id} HTTP=${this.address(id)} ADMIN=${this.admin(id)}`;
-      this.processes.push({ id, ...this.terminal.start(`exec env ${own} ${variables} node dist/server.js`) });
+      const line = `exec env ${own} LISTEN=${this.address(10 + id)} ${variables} node dist/server.js`;
+      this.processes.push({ id, ...this.terminal.start(line) });
     }
     const probe = (id: number) => fetch(`http://${this.admin(id)}/readyz`).catch(() => undefined);
     for (const id of ids) await vi.waitUntil(async () => (await probe(id))?.ok, TIMEOUT);

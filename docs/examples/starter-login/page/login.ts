@@ -2,6 +2,7 @@
 const VIEWS = ["sign-in", "reset", "account"] as const;
 const token = new URLSearchParams(location.hash.slice(1)).get("reset") ?? undefined;
 const say = (text: string) => document.getElementById("notice")?.replaceChildren(text);
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 addEventListener("hashchange", () => location.hash.startsWith("#reset=") && location.reload());
 
 export function showView(view: (typeof VIEWS)[number], notice = "") {
@@ -9,10 +10,13 @@ export function showView(view: (typeof VIEWS)[number], notice = "") {
   say(notice);
 }
 
-async function request(route: string, body?: object) {
+/** Retries for six seconds while members fail. The proxy sends each attempt to the next member. */
+async function request(route: string, body?: object, pause = 50): ReturnType<Response["json"]> {
   const post = body && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
   const response = await fetch(`/api/auth/${route}`, { ...post, redirect: "error" }).catch(() => undefined);
   if (response?.ok) return response.json();
+  if ((!response || response.status >= 500) && pause < 5000)
+    return sleep(pause).then(() => request(route, body, 2 * pause));
   const error = await response?.json().catch(() => undefined);
   if (error?.code === "INVALID_TOKEN") throw new Error("This link is no longer valid. Go back, and ask for a new one.");
   throw new Error(error?.message?.replace(/^\[.*?] /, "") ?? "The server is unavailable. Please try again.");
@@ -38,9 +42,13 @@ for (const form of document.querySelectorAll<HTMLFormElement>(".login"))
 /** Returns the user who is signed in, or shows a form that reloads the page after the sign-in. */
 export async function currentUser(): Promise<{ email: string } | undefined> {
   const session = token ? null : await request("get-session").catch(() => say("Connecting…"));
-  if (session === undefined) return new Promise((resolve) => setTimeout(resolve, 2000)).then(currentUser);
+  if (session === undefined) return sleep(2000).then(currentUser);
   // This route renews the session. Calls and live queries do not, because `authorize` cannot set a cookie.
   if (session) setInterval(() => request("get-session").catch(console.warn), 3_600_000);
   showView(session ? "account" : token ? "reset" : "sign-in");
+  // Better Auth comes back with this parameter if a link in a mail has failed, or a sign-in at an OAuth provider.
+  const error = new URLSearchParams(location.search).get("error");
+  if (error) say(/TOKEN/.test(error) ? "This link is no longer valid. Sign in to get a new one." : "Sign-in failed.");
+  if (error) history.replaceState(null, "", "/");
   return session?.user;
 }

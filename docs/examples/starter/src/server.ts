@@ -5,6 +5,7 @@ import express from "express";
 import { callHandler, startReplica } from "metalraft/replica";
 import { serveReplica } from "metalraft/server";
 import { machine, outboxCalls } from "./machine.ts";
+import { watchReadiness } from "./readiness.ts";
 import { settings } from "./settings.ts";
 
 const log = (line: string) => console.log(`member ${settings.replica.id ?? 1}: ${line}`);
@@ -45,6 +46,12 @@ app.use((request, response, next) => {
   if (!request.path.startsWith("/api/v1/")) inFlight.add(response);
   response.once("close", () => inFlight.delete(response));
   next();
+});
+// After this response, nginx or the page tries another member. Put your own routes that use the replica below /api.
+const unready = watchReadiness(replica);
+app.use("/api", (_request, response, next) => {
+  if (!unready().aborted) return next();
+  response.status(503).json({ error: "not applied", message: "this member is not ready", definite: true });
 });
 app.use("/api", handler.node);
 app.use(express.static(settings.page));

@@ -2,14 +2,19 @@
 import * as kysely from "kysely";
 import type { Replica } from "metalraft/replica";
 import type { machine } from "../machine.ts";
+import { watchReadiness } from "../readiness.ts";
 
-export function createDialect({ commands, queries }: Replica<typeof machine>): kysely.Dialect {
+export function createDialect(replica: Replica<typeof machine>): kysely.Dialect {
+  const unready = watchReadiness(replica);
   async function executeQuery<Row>({ sql, parameters, query }: kysely.CompiledQuery) {
     // Visitors choose some of these values, and the log keeps even a command that fails.
-    if (JSON.stringify(parameters).length > 10_000) throw new Error("the login's values are too long");
+    const limit = /^(insert into|update) "account"/.test(sql) ? 200_000 : 10_000; // Accounts hold providers' tokens.
+    if (JSON.stringify(parameters).length > limit)
+      throw new Error(`the values exceed ${limit} characters, which is the limit in src/login/dialect.ts: ${sql}`);
     const statement = { sql, parameters: [...parameters] };
-    if (!/^(Insert|Update|Delete)/.test(query.kind)) return { rows: (await queries.loginRead(statement)) as Row[] };
-    const [{ rows, changes }] = await commands.loginWrite([statement]);
+    if (!/^(Insert|Update|Delete)/.test(query.kind))
+      return { rows: (await replica.queries.loginRead(statement, { signal: unready() })) as Row[] };
+    const [{ rows, changes }] = await replica.commands.loginWrite([statement], { signal: unready() });
     return { rows: rows as Row[], numAffectedRows: BigInt(changes) };
   }
   function refuse(): never {

@@ -39,6 +39,12 @@ export const loginCommands = {
   },
   signOut: (db: Database, _: unknown, { caller }: Context) =>
     void db.prepare("DELETE FROM session WHERE id = ?").run(caller?.session),
+  /** Signs everyone out, and ends their reset links. Returns the number of sessions. */
+  endSessions(db: Database, _: unknown, { caller }: Context) {
+    checkPrivate(caller);
+    db.prepare("DELETE FROM verification").run();
+    return db.prepare("DELETE FROM session").run().changes;
+  },
   expireSessions: (db: Database, _: unknown, { now }: Context) =>
     void db.prepare("DELETE FROM session WHERE expiresAt <= ?").run(new Date(now).toISOString()),
 };
