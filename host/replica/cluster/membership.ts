@@ -19,7 +19,6 @@ import {
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ProgramContext } from "../context.js";
-import type { EarlierPrograms } from "../copying/earlier-programs.js";
 import type { MachineVersion, Versions } from "../state/versions.js";
 
 /** A member of a cluster of replicas, and the address at which its peers reach it. */
@@ -58,6 +57,12 @@ export interface ChangeLimits {
   readonly signal: AbortSignal | undefined;
 }
 
+/** This member as the source of a state for new members (copying/earlier-programs.ts). */
+interface StateSource {
+  hasOnlyState(): Promise<boolean>;
+  prepareJoin(): boolean;
+}
+
 export class MemberChanges {
   /** Whether this successor has started as a voter, and does not know yet that it will stay one. */
   isUnconfirmed = false;
@@ -67,7 +72,7 @@ export class MemberChanges {
   constructor(
     context: ProgramContext,
     versions: Versions,
-    private readonly states: Pick<EarlierPrograms, "hasOnlyState" | "prepareJoin">,
+    private readonly states: StateSource,
   ) {
     this.#context = context;
     this.#versions = versions;

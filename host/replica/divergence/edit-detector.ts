@@ -10,9 +10,9 @@ import type { PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { CodeStatus, OutcomeRange, Poll, PollResponse, ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
 import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
-import { disputesSkip } from "../faulty-code/skip-agreement.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
 import type { PreviousGuard } from "./previous-guard.js";
+import { disputesSkip } from "./skip-disputes.js";
 
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;

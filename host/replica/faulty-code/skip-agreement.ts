@@ -19,6 +19,7 @@ import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
+import { conflict } from "../divergence/skip-disputes.js";
 import type { QueuedEntry } from "../state/batches.js";
 import { decodeEntry, isEntry } from "../state/entry.js";
 import { type SkipVerdict, StateNeededError } from "../state/interpreter.js";
@@ -29,25 +30,6 @@ import type { StallMonitor } from "../state/stall-monitor.js";
 export interface SkippedHandler {
   readonly kind: "command" | "query" | "due";
   readonly name: string;
-}
-
-/**
- * Whether one of this member and a peer skips a command that the other has finished. Their states differ then, and
- * only the operator may choose between them.
- */
-export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, skipVerdicts = {} }: ProgramStatus) {
-  const hasApplied = (index: number, seedLow: number) =>
-    interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
-  return (
-    Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
-    Object.entries(skipVerdicts).some(([key, theirs]) =>
-      conflict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
-    )
-  );
-}
-
-function conflict(one: SkipVerdict, other: SkipVerdict): boolean {
-  return one !== "open" && other !== "open" && one !== other;
 }
 
 export class SkipAgreement implements PeerSubscriber {

@@ -1,0 +1,25 @@
+/** Recognises members whose states differ because of a skip. faulty-code/skip-agreement.ts explains the verdicts. */
+
+import type { ProgramStatus } from "../cluster/peer-status.js";
+import type { ProgramContext } from "../context.js";
+import type { SkipVerdict } from "../state/interpreter.js";
+import { entryIn } from "../state/skip-rules.js";
+
+/**
+ * Whether one of this member and a peer skips a command that the other has finished. Their states differ then, and
+ * only the operator may choose between them.
+ */
+export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, skipVerdicts = {} }: ProgramStatus) {
+  const hasApplied = (index: number, seedLow: number) =>
+    interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
+  return (
+    Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
+    Object.entries(skipVerdicts).some(([key, theirs]) =>
+      conflict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
+    )
+  );
+}
+
+export function conflict(one: SkipVerdict, other: SkipVerdict): boolean {
+  return one !== "open" && other !== "open" && one !== other;
+}
