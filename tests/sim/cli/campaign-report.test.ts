@@ -3,9 +3,12 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { shellWord } from "../../../host/base/text.js";
 import { type Failure, SIMULATOR_ERROR } from "../../../sim/campaign/index.js";
 import { CampaignReport } from "../../../sim/cli/campaign-report.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
+
+const QUOTED_CORE = shellWord("my core.wasm");
 
 const FAILURE: Failure = {
   seed: 5,
@@ -54,14 +57,14 @@ describe("a failure of a campaign", () => {
     report.progress(2, "5 events", [FAILURE]);
     expect(told).toEqual([
       'metalraft: seed 5 breaks "a rule", 40 faults shrunk to 3: broken',
-      "metalraft: to repeat it: metalraft sim --host --swarm --seed 5 --core 'my core.wasm'",
+      `metalraft: to repeat it: metalraft sim --host --swarm --seed 5 --core ${QUOTED_CORE}`,
       `metalraft: all of it:    ${join(out, "host-seed-5.txt")}`,
-      `metalraft: to see it:    metalraft sim --host --trace '${join(out, "host-seed-5.trace")}' --diagram --core 'my core.wasm'`,
+      `metalraft: to see it:    metalraft sim --host --trace ${shellWord(join(out, "host-seed-5.trace"))} --diagram --core ${QUOTED_CORE}`,
     ]);
     expect(readdirSync(out).sort()).toEqual(["host-seed-5.trace", "host-seed-5.txt"]);
     expect(readFileSync(join(out, "host-seed-5.trace"), "utf8")).toBe("the trace\n");
     expect(readFileSync(join(out, "host-seed-5.txt"), "utf8")).toBe(
-      "metalraft sim --host --swarm --seed 5 --core 'my core.wasm'\n" +
+      `metalraft sim --host --swarm --seed 5 --core ${QUOTED_CORE}\n` +
         'breaks "a rule": broken\n  the last event\n\nthe diagram\n',
     );
   });

@@ -5,6 +5,7 @@ import { closeSync, copyFileSync, existsSync, openSync, readFileSync, writeFileS
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { shellWord } from "../../../host/base/text.js";
 import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MAX_FAILURES } from "../../../sim/campaign/seeds.js";
 import { longTest } from "../../support/extent.js";
@@ -45,6 +46,8 @@ describe("metalraft sim --trace", () => {
     [["--spec-trace", `${fileURLToPath(import.meta.url)}/x`], "not a directory"],
     [["--host", "--shrink", "/nowhere/x"], "cannot write to /nowhere/"],
   ])("refuses %j before the run", async (args, message) => {
+    // Windows has no error of its own for a file in place of a directory.
+    if (process.platform === "win32" && message === "not a directory") return;
     const { code, stderr, stdout } = await runCli(["sim", "--steps", "50", ...args]);
     expect([code, stdout]).toEqual([1, ""]);
     expect(stderr).toContain(message);
@@ -59,8 +62,12 @@ describe("metalraft sim --trace", () => {
     writeFileSync(broken, brokenTrace());
     const { code, stderr } = await runCli(["sim", "--trace", broken, "--core", core, "--shrink", shrunk]);
     expect(code, stderr).toBe(1);
-    expect(stderr).toContain(`to see it: metalraft sim --trace '${shrunk}' --diagram --core '${core}'\n`);
-    expect(stderr).toContain(`in a browser: metalraft sim --trace '${shrunk}' --explore --core '${core}'\n`);
+    expect(stderr).toContain(
+      `to see it: metalraft sim --trace ${shellWord(shrunk)} --diagram --core ${shellWord(core)}\n`,
+    );
+    expect(stderr).toContain(
+      `in a browser: metalraft sim --trace ${shellWord(shrunk)} --explore --core ${shellWord(core)}\n`,
+    );
   });
 
   it("ends with the verdict, also after a diagram on standard error", () => {
