@@ -6,6 +6,7 @@
 import { DiskError } from "../disk/mount.js";
 import type { Rng } from "../kernel/rng.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
+import type { StepListener } from "./steps.js";
 
 /** The disturbed runs of a task, after which the operator turns to another one. */
 const REPEATS = 5;
@@ -60,8 +61,11 @@ export class Aims {
     }
   }
 
-  /** A step that cannot wait or throw. Its member is suspended or cut off instead. */
-  mark(host: LedgerHost, step: string): void {
+  at(host: LedgerHost): StepListener {
+    return { mark: (step) => this.#mark(host, step), pass: (step, staysSlow) => this.#pass(host, step, staysSlow) };
+  }
+
+  #mark(host: LedgerHost, step: string): void {
     const effect = this.#hit(
       host,
       step,
@@ -71,12 +75,7 @@ export class Aims {
     if (effect === "failure") this.#cutOff([host]);
   }
 
-  /**
-   * A step of a disk or a store.
-   * @param staysSlow whether a delay also applies to the member's further attempts
-   * @returns undefined if the step goes ahead at once
-   */
-  pass(host: LedgerHost, step: string, staysSlow = false): Promise<void> | undefined {
+  #pass(host: LedgerHost, step: string, staysSlow = false): Promise<void> | undefined {
     const isSlow = (aim: Aim) => aim.victim === host && aim.step.endsWith(step) && aim.disturbance === "delay";
     const suited = ["failure", staysSlow ? "delay" : "delay and kill"] as const;
     const effect = staysSlow && this.#aims.some(isSlow) ? "delay" : this.#hit(host, step, suited);

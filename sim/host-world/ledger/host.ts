@@ -16,7 +16,6 @@ import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
-import type { Aims } from "./aims.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
 import {
   type Drift,
@@ -31,7 +30,7 @@ import {
 } from "./machine.js";
 import type { Limit, Oracle, View } from "./oracle.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
-import { before, Steps } from "./steps.js";
+import { before, type StepListener, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
@@ -48,7 +47,7 @@ export interface LedgerContext extends DefectContext, DialContext {
   readonly core: CoreModule;
   readonly hosts: readonly LedgerHost[];
   readonly members: readonly LedgerHost[];
-  readonly aims: Aims;
+  readonly aims: { at(host: LedgerHost): StepListener; repeat(run: () => Promise<void>): Promise<void> };
   readonly goals: Set<Goal>;
   /** The settings that are the same in all releases. `storeMs` is the time of each call of a durable ledger's disk. */
   readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs"> & { readonly storeMs: number };
@@ -186,7 +185,7 @@ export class LedgerHost extends ReplicaHost {
     };
     return {
       machine: this.#machine,
-      watcher: new Steps(world.aims, this),
+      watcher: new Steps(world.aims.at(this)),
       observer: {
         replaced: (index, state) => {
           try {
@@ -242,7 +241,7 @@ export class LedgerHost extends ReplicaHost {
     const end = () => {
       if (fails) throw new Error("the migration fails");
     };
-    world.aims.mark(this, run.isActivation ? "the migration at its activation" : "the rehearsal of a migration");
+    world.aims.at(this).mark(run.isActivation ? "the migration at its activation" : "the rehearsal of a migration");
     if (ms > 0 && world.canWait) return this.sleep(ms).then(end);
     if (ms > 0) this.pause(world.queue.now + ms * MICROSECONDS);
     return end();
@@ -274,7 +273,7 @@ export class LedgerHost extends ReplicaHost {
     const writeBackup: BackupWriter = async (_, position, pieces) => {
       let bytes = 0;
       for await (const piece of pieces) bytes += piece.length;
-      await world.aims.pass(this, "the backup before a resync");
+      await world.aims.at(this).pass("the backup before a resync");
       return { ...position, bytes };
     };
     return {

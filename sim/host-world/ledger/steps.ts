@@ -9,8 +9,6 @@ import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { isPartial } from "../../../host/storage/fs/snapshot-names.js";
 import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
 import type { ProcessWatcher } from "../replicas/context.js";
-import type { Aims } from "./aims.js";
-import type { LedgerHost } from "./host.js";
 
 const REQUESTS = new Map<number, string>([
   [RequestKind.STATE, "a piece of a copy"],
@@ -29,15 +27,24 @@ const ROUTINE_FACTS = {
   "the program": ["program", "activation", "versionEntries", "bundles"],
 };
 
+/** Is told of each step of one member, and may disturb it (aims.ts). */
+export interface StepListener {
+  /** A step that cannot wait or throw. Its member is suspended or cut off instead. */
+  mark(step: string): void;
+  /**
+   * A step of a disk or a store.
+   * @param staysSlow whether a delay also applies to the member's further attempts
+   * @returns undefined if the step goes ahead at once
+   */
+  pass(step: string, staysSlow?: boolean): Promise<void> | undefined;
+}
+
 /** The steps of one process. */
 export class Steps implements ProcessWatcher {
   /** For each write of the record that has yet to begin, the first fact that it changes. */
   readonly #changed: (string | undefined)[] = [];
 
-  constructor(
-    private readonly aims: Aims,
-    private readonly host: LedgerHost,
-  ) {}
+  constructor(private readonly listener: StepListener) {}
 
   /** The sync of a new record or snapshot is a step. */
   watchDisk(disk: FileSystem): void {
@@ -47,14 +54,14 @@ export class Steps implements ProcessWatcher {
       if (mode !== "create" || !(isPartial(name) || name.startsWith(RECORD_FILE))) return file;
       const step = isPartial(name) ? "the write of a snapshot" : `the record of ${nameOf(this.#changed.shift())}`;
       const sync = file.sync.bind(file);
-      file.sync = () => this.aims.pass(this.host, step)?.then(sync) ?? sync();
+      file.sync = () => this.listener.pass(step)?.then(sync) ?? sync();
       return file;
     };
   }
 
   watchStore(store: StateStore): void {
     const [restore, snapshot] = [store.restore.bind(store), store.snapshot.bind(store)];
-    const pass = (step: string) => this.aims.pass(this.host, step, true);
+    const pass = (step: string) => this.listener.pass(step, true);
     store.restore = (pieces) => pass("the store's restore")?.then(() => restore(pieces)) ?? restore(pieces);
     store.snapshot = async function* (resume) {
       await pass("the store's snapshot");
@@ -64,7 +71,7 @@ export class Steps implements ProcessWatcher {
 
   watchReplica({ node, operations }: RunningReplica): void {
     const { record } = operations.parts;
-    const mark = (step: string | undefined) => step && this.aims.mark(this.host, step);
+    const mark = (step: string | undefined) => step && this.listener.mark(step);
     before(record, "update", (change: Partial<Facts>) => this.#changed.push(Object.keys(change)[0]));
     before(node, "propose", (entry: Uint8Array) => mark(ENTRIES.get(kindOfEntry(entry) ?? 0)));
     before(node, "addMember", () => mark("the entry of a new member"));

@@ -20,7 +20,7 @@ const ROWS: readonly (readonly [name: string, rule: string, title: string, file:
   ["lets-an-open-command-finish", "A member that has called a request open does not finish the command.", "finishes after a peer",
     INTERPRETER, "!this.rules.isRequested(index, seedLow)", "true"],
   ["hides-a-difference", "A notice names the members that disagree about a rule.", "say that they differ",
-    AGREEMENT, "one !== other", "false"],
+    "host/replica/divergence/skip-disputes.ts", "one !== other", "false"],
   ["stays-on-one-member", "A request on one member reaches its peers.", "while its bundle is active, also",
     AGREEMENT, "interpreter.rules.request(key)", "undefined"],
   ["misses-a-stored-entry", "Passing the entry turns the command off, also if a durable store holds the entry.", "while its bundle is active, also",
