@@ -45,17 +45,19 @@ export const CI_LIST = {
   "tests/e2e/boards/released-data.test.ts": 5,
   "tests/e2e/library/released-types.long.test.ts": 10,
   "tests/e2e/upgrade/replicas.test.ts": 160,
+  "tests/e2e/upgrade/migrations.test.ts": 20,
   "tests/host/groups/damage.long.test.ts": 20,
   // The package and the starter
   package: 105,
   "tests/runtimes/starter/tutorial.test.ts": 145,
-  "tests/runtimes/starter/login.test.ts": 150,
+  "tests/runtimes/starter/login.test.ts": 180,
   // Storage, nodes, replicas and a key-value cluster
   "tests/host/storage/": 60,
   "tests/host/node/": 110,
   "tests/runtimes/sqlite-strict.test.ts": 25,
   "tests/runtimes/sqlite-drizzle.test.ts": 40,
   "tests/host/replica/upgrades/migration-list.long.test.ts": 35,
+  "tests/host/machine/sqlite/migration-routes.long.test.ts": 20,
   replicas: 70,
   "tests/e2e/server/cluster.long.test.ts": 30,
   // The core, in the simulator and under WAMR
