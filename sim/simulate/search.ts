@@ -15,8 +15,8 @@ import { addSummary, countOutcome, emptySummary, type SimulationSummary } from "
 
 /** The unit of solo runs. The cost decides, so a seed gives the same search everywhere. The CPU time only bounds very slow handlers. */
 const SHARE = { cost: 10_000, ms: 1000 };
-/** A call takes longer in some kinds of machines. Their shares cost less, so that a usual one needs about half the time. */
-const SHARE_COSTS = { inMemory: SHARE.cost, wasm: 4000, sqlite: 7000, durable: SHARE.cost };
+/** A call takes longer in some kinds of machines. Their shares cost less, so that a usual one needs under half the time. */
+const SHARE_COSTS = { inMemory: SHARE.cost, wasm: 4000, sqlite: 5000, durable: SHARE.cost };
 /** These are spent before the first cluster run. Of a budget of time, they take at most half. */
 const EARLY_SHARES = 20;
 /** Solo runs find the bugs of logic. Only a program, an upgrade or a store of the user depends much on the faults of a cluster. */

@@ -163,7 +163,7 @@ export class Inputs {
         const inputParts = drawing.parts;
         drawing.parts = [];
         drawing.isCaller = true;
-        const caller = sources.caller && this.#drawCaller(sources.caller, tries === 1 && !isEarly);
+        const caller = sources.caller && this.#drawCaller(sources.caller, !isEarly, tries === 1);
         const { isOpen, isRefused, links, reused, shrinks } = drawing;
         // The run itself skips a refused call, and notes the reason.
         if (isRefused && tries > 1) continue;
@@ -183,16 +183,19 @@ export class Inputs {
    * A generator has the last word, because a test may count on its callers.
    * @param mayLack whether the call goes without a caller if the generator waits for an earlier call. The first login has none
    */
-  #drawCaller(source: Source, mayLack: boolean): unknown {
+  #drawCaller(source: Source, mayLack: boolean, isLastTry: boolean): unknown {
     const { name, owner } = this.#drawing;
     const random = this.#random;
     const stranger = random.world?.isOpenToAll(name) === true ? CALLS_PER_STRANGER - 1 : undefined;
     if (source.schema !== undefined && random.suggest(CALLS_PER_STRANGER, stranger) < CALLS_PER_STRANGER - 1 && owner)
       return copyValue(owner.caller);
+    const drawsBefore = random.draws().length;
     try {
       return this.#drawFrom(source, CALLER, this.simulation.machine.caller);
     } catch (error) {
       if (error !== NOTHING_YET || !mayLack || source.schema !== undefined) throw error;
+      // Another try can end differently only if the generator has drawn a number.
+      if (!isLastTry && random.draws().length > drawsBefore) throw error;
       this.#drawing.isOpen = true;
       return undefined;
     }
