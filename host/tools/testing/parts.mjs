@@ -181,6 +181,12 @@ async function runtimesAreMissing() {
   return together([await missing(), await browserIsMissing(), await missingOf([nginx])]);
 }
 
+/** On Node 20, the upgrades of SQLite members need better-sqlite3. */
+async function upgradeToolsAreMissing() {
+  const { HAS_NODE_SQLITE, missing } = await import("./runtimes.mjs");
+  return together([await releasesAreMissing(), HAS_NODE_SQLITE ? undefined : await missing()]);
+}
+
 async function frameworksAreMissing() {
   const { missingFrameworks } = await import("./runtimes.mjs");
   return together([await missingFrameworks(), await browserIsMissing()]);
@@ -359,7 +365,7 @@ export const PARTS = [
     cores: 0,
     after: ["firmware", "explorer", "guide"],
     needs: "wamr",
-    missing: releasesAreMissing,
+    missing: upgradeToolsAreMissing,
     run: suite("upgrade", buildEarlierReleases),
   },
   {
