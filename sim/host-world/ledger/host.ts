@@ -56,6 +56,7 @@ export interface LedgerContext extends DefectContext, DialContext {
   /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
   readonly activeCode: LedgerCode;
   readonly operator: {
+    readonly fatalCommands: { infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine };
     /** @returns false if no member can come or go at present */
     changeMembers(change: string, host: LedgerHost): boolean;
     /** @returns a function that tells whether the members have stayed the same since this call */
@@ -139,6 +140,11 @@ export class LedgerHost extends ReplicaHost {
     return Math.ceil((this.incarnation?.pausedUntil ?? 0) / MICROSECONDS);
   }
 
+  /** A short pause does not end a longer one, for which events are already waiting. */
+  override pause(until: number): void {
+    super.pause(Math.max(until, this.incarnation?.pausedUntil ?? 0));
+  }
+
   /** Sets a timer in its process. */
   after(ms: number, task: () => void): void {
     this.incarnation?.after(ms, task);
@@ -218,7 +224,7 @@ export class LedgerHost extends ReplicaHost {
   }
 
   #machineOf(code: LedgerCode, isAlive: () => boolean): Machine {
-    const { driver, settings, traits } = this.world;
+    const { driver, operator, settings, traits } = this.world;
     let rehearsals = 0;
     const onMigrated = ({ items }: Ledger) => {
       const isActivation = this.replica?.version === code.version;
@@ -232,7 +238,8 @@ export class LedgerHost extends ReplicaHost {
     const own = () => (settings.replicas.isDurable ? durableLedger(program, disk) : plainLedger(program));
     const [machine, bundle] = [driver === undefined ? own() : sqliteLedger(program, driver), digestOf(code)];
     const bundled = bundle === undefined ? machine : { ...machine, bundle };
-    return this.handlers?.infect(bundled) ?? bundled;
+    const faulty = this.handlers?.infect(bundled) ?? bundled;
+    return settings.faults.has("skip") ? operator.fatalCommands.infect(faulty, this, isAlive) : faulty;
   }
 
   #migrate({ migration }: LedgerCode, run: Parameters<NonNullable<LedgerCode["migration"]>>[0]) {

@@ -182,8 +182,6 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       this.#standings.watchHandOvers(host, replica);
       this.#application.start(host, replica, runtime);
     };
-    const program = { ...host.program(process), started };
-    if (!this.settings.faults.has("skip")) return program;
-    return { ...program, machine: this.operator.fatalCommands.infect(program.machine, host, process.isAlive) };
+    return { ...host.program(process), started };
   }
 }

@@ -150,8 +150,9 @@ export class Callers {
       commands[name]?.(item, options),
     );
     const { ending, error, value } = end;
-    if (ending !== "late" && this.world.milliseconds > Math.max(deadline, host.resumesAt) + LATENESS_MS)
-      this.world.violate("progress", `member ${id} lets a command outlast its time limit`);
+    const delay = this.world.milliseconds - Math.max(deadline, host.resumesAt);
+    if (ending !== "late" && delay > LATENESS_MS)
+      this.world.violate("progress", `member ${id} ends a command with ${ending}, ${delay} ms after its time limit`);
     if (ending === "ok") oracle.acknowledged(call, id, item, value);
     const isDefinite = error instanceof RaftError ? error.definite : ending === "CommandSkippedError";
     if (isDefinite && options.key === undefined) oracle.denied(call, item);

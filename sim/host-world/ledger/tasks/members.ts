@@ -78,7 +78,8 @@ export class Members {
       } catch (error) {
         if (!(error instanceof StoppedError)) throw error;
       }
-      await world.leader()?.node.removeMember(id);
+      // Unlike `leave()`, a removal does not wait until another member has a state.
+      if (world.members.some(({ view }) => view?.index)) await world.leader()?.node.removeMember(id);
     };
     if (!host.isLost) host.state = "leaving";
     task.report("membership", `member ${id} is removed`);

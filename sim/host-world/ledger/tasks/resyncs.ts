@@ -88,7 +88,7 @@ export async function order({ world }: Task, source: LedgerHost, through: Ledger
 
 /** The source of the order that all these members have completed; undefined if there is none. */
 export function completedSource(hosts: readonly LedgerHost[]): number | undefined {
-  const orders = hosts.map(({ up }) => (up?.leader ? up.operations.parts.record.facts.resync : undefined));
+  const orders = hosts.map(({ up }) => (up?.leader ? up.operations.parts.record.durableFacts.resync : undefined));
   const isDone = orders.every((each, at) => {
     const isSame = each?.number === orders[0]?.number && each?.from === orders[0]?.from;
     return isSame && each?.unsaved.includes(hosts[at]?.id ?? 0) === false;
@@ -109,7 +109,9 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   if (random.oneIn(5)) source.stayDown(REQUEST_MS);
   // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
   const reorders = random.oneIn(2);
-  const isUseless = () => (source.up === undefined ? reorders : source.up.unreadyReason?.includes("previous"));
+  // A source whose migration has failed waits for the state of the members that wait for it.
+  const isStuck = () => source.told.at(-1)?.includes("migrate()");
+  const isUseless = () => (source.up ? source.up.unreadyReason?.includes("previous") : reorders || isStuck());
   await task.until("the end of a resync", async () => {
     await tend(task);
     return completedSource(world.members) !== undefined || isUseless();

@@ -69,8 +69,10 @@ async function skipOnSome(task: Task, index: number, survivor: LedgerHost | unde
   const wanted = 1 + random.below(world.members.length);
   const skipped = new Set<LedgerHost>();
   let hasTried = false;
+  // A member that has taken the survivor's state no longer has the skip, and cannot pass it on.
+  const skips = (host: LedgerHost) => skipped.has(host) && !world.oracle.hasFinished(host, index);
   const skip = async (host: LedgerHost, process: Incarnation) => {
-    if (skipped.has(host) || world.members.filter((each) => skipped.has(each)).length >= wanted) return;
+    if (skipped.has(host) || world.members.filter(skips).length >= wanted) return;
     const fileSystem = new Mount(host.volume, process);
     const attempt = (index: number) => skipCommand({ directory: DIRECTORY, fileSystem, index }).catch(refused);
     // A read that fails would hide the note.
