@@ -19,7 +19,7 @@ const MAX_ID = 0xffffffff;
 const MAX_PRIORITY = 255;
 
 export const STATUS_PATH = "/v1/status";
-/** With an id: the status of another member, at a replica. */
+/** The path prefix that, followed by an id, gives the status of another member. Only replicas serve it. */
 export const MEMBER_STATUS_PREFIX = `${STATUS_PATH}/`;
 export const MEMBERS_PATH = "/v1/members";
 export const TRANSFER_PATH = "/v1/transfer";
@@ -55,7 +55,7 @@ function isAddress(text: string): boolean {
   }
 }
 
-/** A member that is to be there. */
+/** The body of `POST /v1/members`: the member to add. */
 export const newMemberSchema = v.strictObject({
   id,
   raft: address,
@@ -67,7 +67,7 @@ export const newMemberSchema = v.strictObject({
 });
 export type NewMember = v.InferOutput<typeof newMemberSchema>;
 
-/** Changes to a member. */
+/** The body of `PATCH /v1/members/<id>`: the changes to a member. */
 export const memberChangeSchema = v.strictObject({
   role: v.optional(v.literal("voter")),
   raft: v.optional(address),
@@ -95,18 +95,18 @@ export const resyncSchema = v.strictObject({ from: id });
 /** A member, as the configuration contains it. */
 const memberSchema = v.object({
   id,
-  /** "outgoing": votes until the joint configuration ends. */
+  /** The member's role. An "outgoing" member votes until the joint configuration ends. */
   role: v.picklist(["voter", "learner", "outgoing"]),
-  /** Whether it stores terms and no payloads, and never leads. */
+  /** Whether the member is a witness, which stores terms and no payloads, and never leads. */
   witness: v.boolean(),
-  /** A learner that becomes a voter by itself once it has caught up. */
+  /** Whether the member is a learner that becomes a voter by itself once it has caught up. */
   promote: v.boolean(),
   priority,
   raft: v.string(),
   http: v.nullable(v.string()),
-  /** The last index at which its log is known to agree with the leader's; null if that is not known. */
+  /** The last index at which the member's log is known to agree with the leader's; null if that is not known. */
   match: v.nullable(index),
-  /** Only while it takes a snapshot from the leader. `match` does not rise meanwhile. */
+  /** Present only while the member receives a snapshot from the leader. `match` does not rise meanwhile. */
   receivesSnapshot: v.optional(v.boolean()),
 });
 export type MemberBody = v.InferOutput<typeof memberSchema>;
@@ -115,11 +115,11 @@ export type MemberBody = v.InferOutput<typeof memberSchema>;
 export const membersSchema = v.object({
   /** The index of the configuration in the log. */
   index,
-  /** Whether it is committed, so that another change may follow. */
+  /** Whether the configuration is committed, so that another change may follow. */
   committed: v.boolean(),
-  /** Whether two majorities are needed at present. */
+  /** Whether the configuration is joint, so that two majorities are needed. */
   joint: v.boolean(),
-  /** 0 if not known. */
+  /** The id of the leader; 0 if it is not known. */
   leader: v.pipe(v.number(), v.integer(), v.minValue(0)),
   term: index,
   members: v.array(memberSchema),
@@ -141,7 +141,7 @@ export type TransferredBody = v.InferOutput<typeof transferredSchema>;
 export const snapshotTakenSchema = v.object({ id, index, term: index });
 export type SnapshotTakenBody = v.InferOutput<typeof snapshotTakenSchema>;
 
-/** The response to `POST /v1/resync`, once the order is given. `differing` are the members that copy the state. */
+/** The response to `POST /v1/resync`, once the resync has begun. `differing` are the members that copy the state. */
 export const resyncBegunSchema = v.object({ from: id, number: index, differing: v.array(id) });
 
 /** The body of an error; see host/http/http-error.ts. */

@@ -24,30 +24,27 @@ import { BASE_HEADER, TIMEOUT_HEADER } from "./headers.js";
 
 /** Longest response that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
 export const MAX_RESPONSE_BYTES = 1 << 20;
-/** ms that a node may take to answer: longer than its default limit for a request. */
+/** The ms that a node may take to respond: longer than its default limit for a request. */
 const RESPONSE_TIMEOUT_MS = 10_000;
-/** ms that a node may take to list the members. Without a leader it would wait for one, and another node may know
- * one. */
+/** The ms that a node may take to list the members. Without a leader it would wait, and another node may know one. */
 const LIST_TIMEOUT_MS = 1500;
-/**
- * ms for one more attempt at a write. With less, an error would come too late, and the write might have taken effect.
- */
+/** The least ms for another attempt at a write. With less, an error would come too late to rule out an effect. */
 export const MIN_WRITE_MS = 250;
-/** The part of the time limit in which the node is told to answer. */
+/** The fraction of the client's time limit within which the node is told to respond. */
 const RESPONSE_SHARE = 0.9;
-/** Codes of certificates that no trusted authority has signed. */
+/** Matches the error codes for certificates that no trusted authority has signed. */
 const STRANGE_AUTHORITY = /^(UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_SIGNATURE_FAILURE)/;
-/** HTTP statuses after which a request may be tried again. */
+/** The HTTP status after which a request may be tried again. */
 const UNAVAILABLE = 503;
 
-/** The start of the problem of a node that has neither answered nor refused the connection. */
+/** The prefix of the error text for a node that has neither responded nor refused the connection. */
 export const TIMED_OUT = "no answer within";
 
 export interface AdminRequest {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly path: string;
   readonly body?: unknown;
-  /** See {@link BASE_HEADER}. */
+  /** The index of the configuration that a membership change is based on. See {@link BASE_HEADER}. */
   readonly base?: number;
   /** The node sets no time limit for this request, so {@link RESPONSE_TIMEOUT_MS} does not shorten the caller's. */
   readonly isLongRunning?: boolean;
@@ -62,9 +59,9 @@ export type AdminReply =
       readonly reason: string;
       /** Each node's address, and the result of asking it. */
       readonly problems: readonly string[];
-      /** Nothing listens at any of the addresses. */
+      /** Whether nothing listens at any of the addresses. */
       readonly isNobodyThere: boolean;
-      /** A request that may change something has arrived. */
+      /** Whether a request that may change something has reached a node. */
       readonly mayBeDone: boolean;
     };
 
@@ -74,7 +71,7 @@ const NOBODY = "this cluster has users: say who you are";
 /** This process's credentials for nodes; undefined: without TLS. */
 let identity: CredentialSource | undefined;
 
-/** Has all requests of this process go over TLS; with undefined, without. */
+/** Makes all requests of this process use TLS with these credentials; with undefined, they use no TLS. */
 export function identifyAs(credentials: CredentialSource | undefined): void {
   identity = credentials;
 }
@@ -93,17 +90,17 @@ export function authorization({ name, password }: Login): string {
 /** The header "authorization" of this process's requests. */
 let credential: string | undefined;
 
-/** Has all requests of this process be those of a user; with undefined, of none. */
+/** Makes all requests of this process log in as this user; with undefined, as no user. */
 export function logInAs(login: Login | undefined): void {
   credential = login && authorization(login);
 }
 
-/** Has all requests of this process carry a bearer token. */
+/** Makes all requests of this process carry a bearer token. */
 export function presentToken(token: string): void {
   credential = `Bearer ${token}`;
 }
 
-/** The headers that say so, over HTTP and gRPC alike. */
+/** The headers with this process's login or bearer token, for HTTP and gRPC alike. */
 export function userHeaders(): Readonly<Record<string, string>> {
   return credential === undefined ? {} : { authorization: credential };
 }
@@ -199,7 +196,7 @@ export class AdminClient {
     return reply.kind === "done" ? parseBody(membersSchema, reply.body) : reply;
   }
 
-  /** Further nodes that may be tried. */
+  /** Adds addresses to the nodes that may be tried. */
   learn(nodes: readonly NodeAddress[]): void {
     for (const node of nodes) {
       const known = this.nodes.some(({ host, port }) => host === node.host && port === node.port);
@@ -213,7 +210,7 @@ export class AdminClient {
   }
 }
 
-/** A member's HTTP address as a list of one; empty if it has none, or it is no address. */
+/** Parses a member's HTTP address into a list of one; the list is empty if the address is missing or malformed. */
 export function usable(http: string | null): SocketAddress[] {
   if (http === null) return [];
   try {
@@ -233,7 +230,7 @@ export function whyUnanswered(error: unknown): string {
   return reasonOf(error);
 }
 
-/** Nothing of the request was sent. */
+/** A request failed before any of it was sent. */
 export class UnsentError extends Error {
   override readonly name = "UnsentError";
 }
@@ -253,14 +250,14 @@ export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageEr
   return refusedWith(reply.body);
 }
 
-/** An error of a node, with a hint for the command line. */
+/** Turns a node's error response into a UsageError, with a hint for the command line. */
 export function refusedWith({ error, message }: Pick<ErrorBody, "error" | "message">): UsageError {
   return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
 }
 
 /**
  * Parses the body of a response.
- * @throws {UsageError} if it has another format, because another program answers there.
+ * @throws {UsageError} if the body has another format, because another program answers there.
  */
 export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body: unknown): Output {
   const result = v.safeParse(schema, body);
@@ -270,7 +267,7 @@ export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body
   );
 }
 
-/** A request to one node, over a connection of its own, that has not been ended yet. `opened` resolves when that stands. */
+/** Begins a request to one node, on a new connection. The caller must end it. `opened` resolves once connected. */
 export function requestTo(
   node: SocketAddress,
   { method, path }: Pick<AdminRequest, "method" | "path">,

@@ -3,9 +3,9 @@
 import { createParser } from "#included/eventsource-parser";
 
 export interface ServerEvent {
-  /** Undefined where the event has none of its own. */
+  /** The event's id; undefined if the event has none of its own. */
   readonly id: string | undefined;
-  /** Empty for an event that only has an id. */
+  /** The event's type; empty for an event that only has an id. */
   readonly event: string;
   readonly data: string;
 }

@@ -25,10 +25,10 @@ import { TIMEOUT_HEADER } from "./headers.js";
 const RESPONSE_TIMEOUT_MS = 10_000;
 /** Longest wait for the list of members, in ms: each node answers from what it has. */
 const LIST_TIMEOUT_MS = 1500;
-/** The part of the time limit in which the node is told to answer, and the ms that the response needs for its way. */
+/** The fraction of the time limit within which the node is told to respond. */
 const RESPONSE_SHARE = 0.9;
 const RESPONSE_MARGIN_MS = 100;
-/** ms between two rounds of all nodes: doubles up to the second. */
+/** The first pause between two rounds over all nodes, in ms. It doubles up to `PAUSE_MAX_MS`. */
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 500;
 /** Longest error that is read, in bytes. */
@@ -44,25 +44,25 @@ export interface KeyRequest {
   readonly path: string;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: Uint8Array | string;
-  /** Repeating it does no harm, as with every GET. */
+  /** Whether the request may safely be sent again. By default, only a GET may. */
   readonly isRepeatable?: boolean;
 }
 
 export interface RetryOptions {
-  /** Time limit in ms; that of `--timeout` by default. */
+  /** The time limit in ms. The default is the value of `--timeout`. */
   readonly within?: number;
   /** Also tries again if no node listens: the cluster was there before, and may come back. */
   readonly isStubborn?: boolean;
-  /** Asks only the nodes that are known, and says nothing if it has to try again. */
+  /** Asks only the nodes that are already known, and does not report retries. */
   readonly isQuiet?: boolean;
-  /** Once it is aborted, nothing is tried again. */
+  /** Stops the retries when it is aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The result of a request to one node. */
 type Attempt<T> =
   | { readonly kind: "done"; readonly response: T }
-  /** `next`: the node to try instead: none, another node, or any node a little later. */
+  /** The request failed. `next` says which node to try instead: none, another, or any node a little later. */
   | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
 
 export class KeyClient {
@@ -85,14 +85,14 @@ export class KeyClient {
   }
 
   /**
-   * The body of the response.
+   * Sends a request, and resolves with the body of the response.
    * @throws {UsageError} if the request is refused, or nobody answers in time
    */
   bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
     return this.#ask(asked, wholeBody, retry);
   }
 
-  /** The JSON of the response. */
+  /** Sends a request, and resolves with the JSON of the response, checked against the schema. */
   async json<Output>(
     schema: v.GenericSchema<unknown, Output>,
     asked: KeyRequest,
@@ -101,7 +101,7 @@ export class KeyClient {
     return parseBody(schema, jsonIn(await this.bytes(asked, retry)));
   }
 
-  /** A response without an end. The connection is closed if it is silent for `silence` ms. */
+  /** Sends a request whose response is an endless stream. The connection is closed after `silence` ms without data. */
   stream(asked: KeyRequest, silence: number, retry?: RetryOptions): Promise<IncomingMessage> {
     const begin = async (response: IncomingMessage) => {
       response.socket.setTimeout(silence);
@@ -123,7 +123,7 @@ export class KeyClient {
     }
   }
 
-  /** The node that answered last is asked last from now on. */
+  /** Moves the node that responded last to the end of the list, so that the others are asked first. */
   skipNode(): void {
     const [first] = this.#nodes.splice(0, 1);
     if (first !== undefined) this.#nodes.push(first);
@@ -162,7 +162,7 @@ export class KeyClient {
   }
 
   /**
-   * A node that knows no leader may have been removed or cut off: from now on, the other members are asked, too.
+   * Adds the other members to the nodes to ask, once: a node that knows no leader may be removed or cut off.
    * @returns whether there are others
    */
   async #discoverMembers(obstacle: UsageError): Promise<boolean> {
@@ -182,7 +182,7 @@ export class KeyClient {
   }
 }
 
-/** An error by one node is more important than the silence of others. */
+/** Chooses the error to report after all attempts. One node's error response outranks the silence of others. */
 function errorOf(errors: readonly UsageError[]): UsageError {
   const error = errors.find(({ kind }) => kind !== "no answer");
   if (error !== undefined) return error;
@@ -190,12 +190,12 @@ function errorOf(errors: readonly UsageError[]): UsageError {
   return new UsageError(`no node answers (${problems}): name one that runs with --node`, "no answer");
 }
 
-/** Whether it may be sent again although it may have taken effect. */
+/** Whether a request may be sent again although it may have taken effect. */
 function isIdempotent({ isRepeatable, method }: KeyRequest): boolean {
   return isRepeatable ?? method === "GET";
 }
 
-/** ms in which the node is to answer, so that this side hears it. */
+/** The ms within which the node is told to respond, so that the response arrives before the client gives up. */
 function responseTimeout(timeoutMs: number): number {
   return Math.floor(Math.min(timeoutMs * RESPONSE_SHARE, Math.max(timeoutMs / 2, timeoutMs - RESPONSE_MARGIN_MS)));
 }
@@ -274,7 +274,7 @@ async function wholeBody(response: IncomingMessage, max = Number.POSITIVE_INFINI
   return Buffer.concat(pieces);
 }
 
-/** Undefined where it is none. */
+/** Parses a body as JSON; undefined if it is malformed. */
 function jsonIn(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString());

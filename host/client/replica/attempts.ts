@@ -23,7 +23,7 @@ interface Attempt {
   readonly member: number;
   state: "waiting" | "overdue" | "ended";
   isStarted: boolean;
-  /** Resolves when it leaves the state "waiting". */
+  /** Resolves when the attempt leaves the state "waiting". */
   reply: Promise<Reply>;
   abort(): void;
 }
@@ -31,16 +31,16 @@ interface Attempt {
 /** A series of attempts. One is awaited at a time, and overdue ones may stay open. */
 export class Attempts {
   #lastFailure = "no member has responded";
-  /** The last refusal of a name. It explains more than the failure of a member that is down. */
+  /** The last error about an unknown command or query. It explains more than the failure of a member that is down. */
   #lastMiss: string | undefined;
   #failures = 0;
   #timeouts = 0;
   #used = 0;
   /** The member for the next attempt, if it must not follow the client's other calls. */
   #next: number | undefined;
-  /** The minimum ms for which that member may be silent. */
+  /** The minimum ms for which the member in `#next` may be silent. */
   #nextSilence = 0;
-  /** At most one is waiting. */
+  /** The open attempts. At most one of them is in the state "waiting". */
   readonly #attempts = new Set<Attempt>();
   /** By member, the time at which its `Retry-After` ends. */
   readonly #retryAt: number[] = [];
@@ -53,7 +53,7 @@ export class Attempts {
     return isOther ? `${this.#lastMiss}; ${this.#lastFailure}` : this.#lastFailure;
   }
 
-  /** Never rejects. */
+  /** Makes one attempt: sends the request to the next member in turn. Never rejects. */
   async send(request: EndpointRequest): Promise<Reply> {
     const { attemptTimeout, runtime, urls } = this.endpoints;
     const grace = Math.min(GRACE_MS, attemptTimeout >> 1);
@@ -113,7 +113,7 @@ export class Attempts {
     return endpoints.current;
   }
 
-  /** @param headTimeout ms until the head of the response must arrive */
+  /** Sends a request to a member. `headTimeout` is the ms within which the head of the response must arrive. */
   #open(member: number, request: EndpointRequest, limit: number, headTimeout: number): Attempt {
     const { attemptTimeout, runtime } = this.endpoints;
     const { maxSilence = () => attemptTimeout, onReply, signal } = request;

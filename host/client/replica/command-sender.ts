@@ -13,9 +13,9 @@ import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName } from "./errors.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
 
-/** How far a command may be ahead of the oldest one without an outcome. The cluster allows no more. */
+/** How far a command's sequence number may be ahead of the oldest without an outcome. The cluster allows no more. */
 const WINDOW = 4096;
-/** After such a pause the session is replaced, long before the cluster may drop it. */
+/** The idle ms after which a client replaces its session, long before the cluster may drop it. */
 const MAX_IDLE_MS = 600_000;
 
 interface Pending {
@@ -27,12 +27,12 @@ interface Pending {
   readonly search: NameSearch;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  /** Attempts that are in flight, or that ended without a definite response. */
+  /** The number of attempts that are in flight, or that ended without a definite response. */
   openAttempts: number;
 }
 
 export class CommandSender {
-  /** In the order of their sequence numbers. */
+  /** The commands without an outcome, in the order of their sequence numbers. */
   readonly #pending = new Set<Pending>();
   readonly #attempts: Attempts;
   #session = 0;
@@ -92,7 +92,7 @@ export class CommandSender {
     this.#isSending = false;
   }
 
-  /** @returns a failure that calls for another attempt */
+  /** Opens a session. Returns the failure if another attempt is needed. */
   async #openSession(): Promise<Failure | undefined> {
     const reply = await this.#attempts.send({ path: Path.SESSIONS, body: new Uint8Array(0), signal: this.signal });
     if ("result" in reply) this.#session = reply.result as number;
@@ -101,7 +101,7 @@ export class CommandSender {
     return undefined;
   }
 
-  /** @returns a failure that calls for another attempt */
+  /** Sends the next batch of commands. Returns the failure if another attempt is needed. */
   async #sendBatch(): Promise<Failure | undefined> {
     const sent = this.#nextBatch();
     const batch: Batch = {
@@ -141,7 +141,7 @@ export class CommandSender {
     return undefined;
   }
 
-  /** In a new session, a command that may have been applied would be applied again. */
+  /** Forgets the session, and fails each command without a key that may have been applied: it could apply twice. */
   #dropSession(): void {
     this.#session = 0;
     for (const pending of this.#pending) {
@@ -150,7 +150,7 @@ export class CommandSender {
     }
   }
 
-  /** @param cause the error for a command that certainly had no effect */
+  /** Rejects a pending command: with `cause` itself if the command certainly had no effect. */
   #giveUp(pending: Pending, cause: Error): void {
     const message = `command "${pending.name}" may or may not take effect: ${cause.message}`;
     this.#remove(pending)?.reject(
@@ -158,7 +158,7 @@ export class CommandSender {
     );
   }
 
-  /** @returns undefined if the call has ended before */
+  /** Removes a command from the pending ones, and returns it; undefined if the call has ended before. */
   #remove(pending: Pending): Pending | undefined {
     if (!this.#pending.delete(pending)) return undefined;
     this.limits.release(pending.admission);

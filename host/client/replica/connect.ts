@@ -27,7 +27,10 @@ export interface Client<M extends Handlers = Machine> {
    * @example await client.commands.paid({ hold: 7 }, { key: event.id });
    */
   readonly commands: Callers<M["commands"], CommandOptions>;
-  /** @example await client.queries.map(); */
+  /**
+   * The machine's queries, as async functions.
+   * @example await client.queries.map();
+   */
   readonly queries: Callers<M["queries"], QueryOptions>;
   /**
    * Live queries. They share one stream, resume at another member, and end when their signal is aborted or the client is closed.
@@ -99,8 +102,9 @@ export function connectOn<M extends Handlers>(
 }
 
 /**
- * The client knows the names only as types. Those that JavaScript itself looks up must not become calls. A name always gives the same function,
- * so that it can be the dependency of a React hook.
+ * Makes a proxy with a function for any name, because the client knows the names of calls only as types. Names that
+ * JavaScript itself looks up must not become calls. A name always gives the same function, so that it can be the
+ * dependency of a React hook.
  */
 function byName<Options>(call: (name: string, input: unknown, options?: Options) => unknown): object {
   const known = new Map<string, unknown>();

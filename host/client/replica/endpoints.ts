@@ -15,9 +15,9 @@ import {
 } from "./protocol.js";
 
 export const DEFAULT_ATTEMPT_TIMEOUT = 3500;
-/** The part of a call's time for which a member that has started it may be silent. The rest is enough for another member. */
+/** The fraction of a call's time limit for which its member may be silent. The rest is enough for another member. */
 const BUSY_SHARE = 2 / 3;
-/** One URL may be that of a load balancer, with several members behind it. */
+/** The fewest "unknown name" responses in a row that end a search: one URL may be a load balancer of many members. */
 const MIN_MISSES = 5;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
@@ -50,7 +50,7 @@ export interface EndpointRequest {
   readonly body: Uint8Array;
   readonly signal: AbortSignal;
   readonly accept?: string;
-  /** The ms of silence that are allowed from now on. It is asked after the head of the response, and after each part. */
+  /** Returns the ms of silence allowed from now on. Called after the head of the response, and after each part. */
   readonly maxSilence?: () => number;
   /** Reads a response that is a stream of events. */
   readonly onEvents?: (chunks: AsyncIterable<Uint8Array>) => Promise<Reply>;
@@ -73,7 +73,7 @@ export interface Endpoints {
   readonly headers: () => Promise<Readonly<Record<string, string>>>;
   readonly attemptTimeout: number;
   readonly runtime: MemberRuntime;
-  /** Set if live queries pause while the page is hidden. */
+  /** The browser's `document`. Set only if live queries pause while the page is hidden. */
   readonly page: Page | undefined;
 }
 
@@ -82,7 +82,7 @@ export function busyTimeoutOf({ attemptTimeout }: Endpoints, timeout: number): n
   return Math.max(attemptTimeout, Number.isFinite(timeout) ? Math.ceil(BUSY_SHARE * timeout) : MAX_REQUEST_MS);
 }
 
-/** During a rolling deployment, only some members know a new name. So a name is unknown only if all of them say so in a row. */
+/** Decides when a call's name is unknown: only if all members say so in a row, as some may run an older release. */
 export class NameSearch {
   #misses = 0;
 
@@ -99,15 +99,15 @@ export class NameSearch {
 }
 
 export interface RequestListener {
-  /** The member has started the query. */
+  /** Called when the member has started the query. */
   onStart(): void;
-  /** The head or a part of the response has arrived. */
+  /** Called when the head or a part of the response has arrived. */
   onProgress(): void;
-  /** The response is an error, and asks for this pause before the next request to its URL. */
+  /** Called when an error response asks for this pause before the next request to its URL. */
   onRetryAfter(ms: number): void;
 }
 
-/** Never rejects. */
+/** Sends one request to one member, and resolves with its reply or failure. Never rejects. */
 export async function sendRequest(
   { fetch, headers, runtime, urls }: Endpoints,
   member: number,
@@ -142,7 +142,7 @@ export async function sendRequest(
   }
 }
 
-/** In ms; 0 if the header is missing or malformed. */
+/** The pause that a response's `Retry-After` asks for, in ms; 0 if the header is missing or malformed. */
 function retryAfterOf({ headers }: FetchResponse, { error, status }: Failure, timeOfDay: number): number {
   const value = headers.get("retry-after") ?? "";
   // Every 503 of a member has this value. Waiting would slow a failover, above all behind a load balancer.
@@ -153,7 +153,7 @@ function retryAfterOf({ headers }: FetchResponse, { error, status }: Failure, ti
   return ms > 0 ? Math.min(ms, MAX_RETRY_AFTER_MS) : 0;
 }
 
-/** @param onProgress called before each wait for a part */
+/** Yields the chunks of a response's body. It calls `onProgress` before each wait for a chunk. */
 async function* chunksOf({ body }: FetchResponse, onProgress: () => void): AsyncGenerator<Uint8Array> {
   const reader = body?.getReader();
   for (;;) {
@@ -183,7 +183,7 @@ async function replyOf(status: number, type: string, chunks: AsyncIterable<Uint8
   };
 }
 
-/** A body that is empty or malformed must not hide the response's status. */
+/** Parses the body of an error. An empty or malformed body gives `{}`, so that it does not hide the HTTP status. */
 function parseFailure(json: Uint8Array): Partial<Failure> {
   try {
     return Object(JSON.parse(new TextDecoder().decode(json)));

@@ -26,7 +26,7 @@ export function isTransient({ error, status }: Failure): boolean {
   return status === 408 || (status === 429 && error !== "too many keys") || (status >= 500 && status !== 501);
 }
 
-/** Whether the member serves no call of that name. */
+/** Whether a failure says that the member serves no command or query of the requested name. */
 export function isUnknownName({ error, status }: Failure): boolean {
   return status === 404 && error !== NOT_FROM_REPLICA;
 }

@@ -49,24 +49,24 @@ export interface LiveQuery {
   readonly search: NameSearch;
   /** The latest result, as CBOR in base64; undefined before the first. */
   readonly latest: string | undefined;
-  /** Set while it has not ended. */
+  /** The stream that carries the query; undefined once the query has ended. */
   stream: LiveStream | undefined;
   onResult(data: string): void;
-  /** Its member is lost, or its page is hidden. It will resume. */
+  /** Called when the query's member is lost, or its page is hidden. The query will resume. */
   onInterruption(): void;
   onError(error: unknown): void;
 }
 
 /** One request of a stream. */
 interface StreamRequest {
-  /** The id of an event is a position in this list. */
+  /** The live queries that the request asks for. The id of an event is a position in this list. */
   readonly queries: readonly LiveQuery[];
   /** The queries without a result or a failure in this request. */
   readonly unanswered: Set<LiveQuery>;
   readonly replaced: AbortController;
   /** The ms for which a member may be silent while it runs one of the queries. */
   readonly busyTimeout: number;
-  /** It has had the time for its first results, so it may be replaced. */
+  /** Whether the request has had the time for its first results, so that it may be replaced. */
   isSettled: boolean;
   /** The silences that the member has announced for its slow queries. */
   readonly silences: RecentDelays;
@@ -77,7 +77,7 @@ interface StreamRequest {
 }
 
 export class LiveStreams {
-  /** There are several only beyond the limits of one request. */
+  /** The streams that live queries share. There are several only if the queries exceed the limits of one request. */
   readonly #shared = new Set<LiveStream>();
 
   constructor(private readonly endpoints: Endpoints) {}
@@ -99,9 +99,9 @@ export class LiveStream {
   readonly #emptied = new AbortController();
   #bytes = 0;
   #request: StreamRequest | undefined;
-  /** The request has an old list, or one of its queries is due for another attempt. */
+  /** Whether the request has an old list of queries, or one of its queries is due for another attempt. */
   #isOutdated = false;
-  /** Ends a pause. */
+  /** Ends the stream's pause for a hidden page. */
   #resume: (() => void) | undefined;
 
   constructor(
@@ -148,7 +148,7 @@ export class LiveStream {
     this.#resume?.();
   }
 
-  /** A hidden page still gets first results, because they have a time limit. */
+  /** Whether to pause because the page is hidden. It still gets first results, because they have a time limit. */
   #mustPause(): boolean {
     return this.endpoints.page?.hidden === true && [...this.#queries].every(({ latest }) => latest !== undefined);
   }
@@ -158,7 +158,7 @@ export class LiveStream {
     else this.#resume?.();
   }
 
-  /** Resolves when the page is shown, or the list changes. */
+  /** Pauses the stream's queries. Resolves when the page is shown, or the list of queries changes. */
   #pause(): Promise<void> {
     for (const query of this.#queries) query.onInterruption();
     return new Promise((resolve) => {
@@ -181,7 +181,7 @@ export class LiveStream {
     }
   }
 
-  /** Resolves when the request has ended, and the next one may begin. */
+  /** Sends the stream's request. Resolves when it has ended, and the next one may begin. */
   async #send(signal: AbortSignal): Promise<void> {
     const queries = [...this.#queries];
     const request: StreamRequest = {
@@ -283,7 +283,7 @@ export class LiveStream {
     else this.#onFailure(query, failure);
   }
 
-  /** @returns whether the query is tried again */
+  /** Handles the failure of a live query. Returns whether the query is tried again. */
   #onFailure(query: LiveQuery, failure: Failure): boolean {
     if (query.search.continuesAfter(failure) || isRetried(query, failure)) {
       query.onInterruption();
@@ -299,12 +299,12 @@ export class LiveStream {
   }
 }
 
-/** A resumed query is linearizable, so its first result is not older than any from another member. */
+/** A live query as a request lists it. A resumed one is linearizable, so that its results never go back in time. */
 function streamQueryOf({ consistency, input, latest, name }: LiveQuery): StreamQuery {
   return latest === undefined ? [name, input, consistency] : [name, input, "linearizable", digestOf(bytesOf(latest))];
 }
 
-/** After a result, the URL is known to be right. A proxy's error is then temporary, unless the login has expired. */
+/** Whether a failed live query is tried again. After a result, the URL is right, so a proxy's error is temporary. */
 function isRetried({ latest }: LiveQuery, failure: Failure): boolean {
   return isTransient(failure) || (latest !== undefined && failure.error === NOT_FROM_REPLICA);
 }

@@ -3,9 +3,9 @@
 import type { Endpoints } from "./endpoints.js";
 import type { Failure } from "./protocol.js";
 
-/** The time that the application has to refresh its token or its cookie. */
+/** The ms that the application has to refresh its token or its cookie after a 401. */
 const GRACE_MS = 5000;
-/** Time alone is not enough: the computer may have slept, and only one member may refuse the login. */
+/** The fewest 401s that prove a login expired. Time is no proof: the computer may have slept, or one member may err. */
 const MIN_REFUSALS = 3;
 
 export class LoginMonitor {
@@ -14,12 +14,12 @@ export class LoginMonitor {
 
   constructor(private readonly endpoints: Pick<Endpoints, "runtime" | "urls">) {}
 
-  /** A request has passed the middleware. */
+  /** Forgets the 401 responses so far, because a request has passed the application's middleware. */
   reset(): void {
     this.#refusals = 0;
   }
 
-  /** Takes the failure of each request. Another status changes nothing, because a member that is down says nothing about the login. */
+  /** Takes each failure, and returns whether the login has expired. Only a 401 says anything about the login. */
   hasExpiredAfter({ status }: Failure): boolean {
     if (status !== 401) return false;
     const { runtime, urls } = this.endpoints;

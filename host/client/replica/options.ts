@@ -23,7 +23,7 @@ const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
 const URL_HINT = 'give the URLs of the members, such as ["http://127.0.0.1:8201"], or in a page a path, such as "/api"';
 
-/** An object, or a `Headers`. A header whose value is undefined is left out. */
+/** HTTP headers, as an object or a `Headers`. A header whose value is undefined is left out. */
 export type ClientHeaders = Readonly<Record<string, string | undefined>> | Iterable<readonly [string, string]>;
 
 /** The options of `connect`. They apply to all calls of the client. */
@@ -32,15 +32,15 @@ export interface ClientOptions {
   readonly token?: string | readonly string[] | undefined;
   /** Further headers, such as a login for `authorize`. A function is called for each request. */
   readonly headers?: ClientHeaders | (() => ClientHeaders | Promise<ClientHeaders>) | undefined;
-  /** As for `fetch`. A page sends its cookies to its own origin, and with "include" to the others too. */
+  /** The `credentials` of `fetch`. A page sends its cookies to its own origin, and with "include" to the others too. */
   readonly credentials?: Credentials | undefined;
   /** The default time limit of calls, with all their attempts, in ms. Default 30,000. */
   readonly timeout?: number | undefined;
   /** ms after which a silent member counts as dead, unless it has started the query. Default 3,500. */
   readonly attemptTimeout?: number | undefined;
-  /** Calls that may be pending; further ones fail with an OverloadedError. Default 65,536. */
+  /** The most calls that may be pending; further ones fail with an OverloadedError. Default 65,536. */
   readonly maxPending?: number | undefined;
-  /** In place of the global function, such as one that presents a certificate. */
+  /** A function to use in place of the global `fetch`, such as one that presents a certificate. */
   readonly fetch?: Fetch | undefined;
   /**
    * Closes the connection of the live queries while the page is hidden, and catches up when it is shown again. Over HTTP/1.1, all tabs of a
@@ -49,7 +49,7 @@ export interface ClientOptions {
   readonly pauseWhenHidden?: boolean | undefined;
 }
 
-/** @throws {TypeError | RangeError} for a bad URL or option */
+/** Checks the arguments of `connect`, and makes the endpoints. Throws a TypeError or RangeError for a bad one. */
 export function endpointsOf(
   runtime: MemberRuntime,
   urls: string | readonly string[],
@@ -75,8 +75,8 @@ export function endpointsOf(
 }
 
 /**
- * Outside a page, only the application's own `fetch` can resolve a path. That fails the calls and not `connect`, because a server
- * also loads a page's modules to render it.
+ * Checks for URLs that are only paths. Outside a page, only the application's own `fetch` can resolve them. That fails
+ * the calls and not `connect`, because a server also loads a page's modules to render it.
  * @returns why the client cannot make calls, if it cannot
  */
 export function checkPaths({ urls }: Endpoints, options: ClientOptions): string | undefined {
@@ -101,7 +101,7 @@ function checkOptions(options: ClientOptions): void {
     throw new TypeError(`credentials is ${kindOf(options.credentials)}: give "omit", "same-origin" or "include"`);
 }
 
-/** The message does not show a value, which may be a secret. */
+/** Checks the application's headers, and returns them as an object. No error shows a value: it may be secret. */
 function checkHeaders(headers: ClientHeaders): Record<string, string> {
   expectObject("headers", headers);
   const checked: Record<string, string> = {};
@@ -114,7 +114,7 @@ function checkHeaders(headers: ClientHeaders): Record<string, string> {
   return checked;
 }
 
-/** A path is resolved at once, because a page's own address changes as it navigates. */
+/** Checks a member's URL. A path is resolved at once, because a page's own address changes as it navigates. */
 function resolveUrl(url: string): string {
   if (/^https?:\/\/[^\s?#@]+$/i.test(url) && URL.canParse(url)) return String(url);
   if (typeof url === "string" && /^\.{0,2}\/[^\s?#]*$/.test(url)) {

@@ -13,7 +13,7 @@ export const Path = {
   BATCH: "/v1/commands",
   SESSIONS: "/v1/sessions",
 } as const;
-/** One stream for several live queries. A member of 0.3.0 takes it for an unknown name. */
+/** The path of one stream for several live queries. A member of 0.3.0 takes it for an unknown name. */
 export const WATCH_MANY_PATH = "/v1/watch/@many";
 
 export const MAX_BATCH_COMMANDS = 256;
@@ -22,20 +22,20 @@ export const MAX_BATCH_BYTES = 256 << 10;
 export const MAX_STREAM_QUERIES = 1024;
 /** The longest time limit that a request may name. */
 export const MAX_REQUEST_MS = 60_000;
-/** A live query sends something this often. */
+/** The stream of a live query sends an event or a heartbeat at this interval. */
 export const HEARTBEAT_MS = 1500;
 /** The last event of a live query that has failed. */
 export const FAILURE_EVENT = "failure";
 /** The last event of a stream that the client must open again, so that its queries are authorized again. */
 export const RENEW_EVENT = "renew";
-/** A query of a shared stream is slow. The event's data is the ms by which its later runs may delay a heartbeat. */
+/** The event that says that a query of a shared stream is slow. Its data is the ms that a heartbeat may be late. */
 export const SLOW_EVENT = "slow";
-/** Takes the place of a query's first result, if the client has that result already. */
+/** The event that takes the place of a query's first result, if the client has that result already. */
 export const UNCHANGED_EVENT = "unchanged";
 
 /**
- * The input is in CBOR. The query's position in the request is the id of its events. The digest names the client's latest result; a member
- * of 0.4.0 ignores it.
+ * A live query in the request for a shared stream, with its input in CBOR. The query's position in the request is the
+ * id of its events. The digest names the client's latest result; a member of 0.4.0 ignores it.
  */
 export type StreamQuery = readonly [
   name: string,
@@ -44,7 +44,7 @@ export type StreamQuery = readonly [
   digest?: Uint8Array,
 ];
 
-/** The input is in CBOR. */
+/** A command in a batch, with its input in CBOR. */
 export type BatchCommand = readonly [sequence: number, name: string, input: Uint8Array, key: string | null];
 
 export interface Batch {
@@ -56,12 +56,12 @@ export interface Batch {
 
 export interface Failure {
   readonly status: number;
-  /** A short name, for programs. */
+  /** A short name of the error, for programs. */
   readonly error: string;
   readonly message: string;
   /** Whether this request certainly had no effect. Missing if the handler threw. */
   readonly definite?: boolean;
-  /** An asynchronous schema or `authorize` was still running at the time limit. */
+  /** Set if an asynchronous schema or `authorize` was still running at the time limit. */
   readonly slow?: true;
   readonly issues?: readonly InputIssue[];
   /** The handler's error: the name, message and plain fields of an Error, or any other value as `value`. */

@@ -16,7 +16,7 @@ export interface WatchOptions extends QueryOptions {
 }
 
 export class QuerySender {
-  /** Each function ends a call. */
+  /** For each running call, a function that ends it with an error. */
   readonly #running = new Set<(error: Error) => void>();
   readonly #streams: LiveStreams;
 
@@ -90,7 +90,7 @@ export class QuerySender {
     }
   }
 
-  /** @returns a function that lifts the call's limits */
+  /** Admits a call under the client's limits. Returns a function that releases them. */
   #admit(
     name: string,
     body: Uint8Array,
@@ -111,7 +111,7 @@ class Watcher implements LiveQuery {
   latest: string | undefined;
   stream: LiveStream | undefined;
   failure: { readonly error: unknown } | undefined;
-  /** Lifts the limits, which hold until the first result. */
+  /** Releases the call's time limit and its place among the pending calls, which hold until the first result. */
   release: (() => void) | undefined;
   #isConnected = false;
   #wake: (() => void) | undefined;

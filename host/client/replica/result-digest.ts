@@ -4,7 +4,7 @@ import { createSha256 } from "../../base/system.js";
 
 const DIGEST_BYTES = 16;
 
-/** Users choose a result's text, so the hash must resist collisions. */
+/** A truncated SHA-256 of a result. Users choose a result's text, so the hash must resist collisions. */
 export function digestOf(cbor: Uint8Array): Uint8Array {
   const hash = createSha256();
   hash.update(cbor);
