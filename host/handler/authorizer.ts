@@ -19,6 +19,7 @@ export class Authorizer {
   ) {}
 
   /**
+   * Asks `authorize` about a call.
    * @returns the caller, or undefined for a call that is allowed without one
    * @throws {HttpError | NotAppliedError}
    */
@@ -31,7 +32,7 @@ export class Authorizer {
   }
 
   /**
-   * A session takes an entry in the log and a slot in a table. So it is only for a caller who may send some command.
+   * Checks that the caller may send some command, because a session takes a log entry and a slot in a table.
    * @throws {HttpError | NotAppliedError}
    */
   async checkSession(context: CallContext, commands: Iterable<string>): Promise<void> {
@@ -45,6 +46,7 @@ export class Authorizer {
   }
 
   /**
+   * Calls `authorize`, and resolves with its verdict.
    * @param subject what the client has asked for. A client that opens a session has named no command yet
    * @throws {NotAppliedError} that invites a retry, and lacks the text of the application's error
    */

@@ -22,9 +22,9 @@ import { type CallRoute, timeoutOf } from "./requests.js";
 
 /** A longer body is written in pieces, so that the progress of a slow reader shows. */
 const PIECE_BYTES = 256 << 10;
-/** They keep nginx and compressing middleware from holding the parts of a response back. */
+/** The headers that keep nginx and compressing middleware from holding the parts of a response back. */
 const UNBUFFERED = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" };
-/** One tick writes, one reads the end of the socket, and one reports it as closed. */
+/** The ticks that `flush` waits: one writes, one reads the end of the socket, and one reports it as closed. */
 const FLUSH_TICKS = 3;
 const CBOR_NULL = Uint8Array.of(0xf6);
 
@@ -37,7 +37,7 @@ export interface ContextResources extends ClientResources {
 
 export class CallContext implements Recipient {
   readonly format: Format;
-  /** Set once the request's origin is checked. */
+  /** What the request's origin is granted. Set once the origin is checked. */
   origin = OWN_ORIGIN;
   /** The status of the response, once it has begun. */
   status = 200;
@@ -69,13 +69,13 @@ export class CallContext implements Recipient {
     return this.#transfer;
   }
 
-  /** Ends the charges that the response does not end itself. A result may have been charged after it closed. */
+  /** Releases the memory charges that the response does not release itself, as for a result made after it closed. */
   release(): void {
     this.releaseInput();
     if (this.response.closed) this.#transfer?.release();
   }
 
-  /** @returns the ms that are left of the request's time limit */
+  /** The ms that are left of the request's time limit. */
   timeLeft(): number {
     return Math.max(0, Math.ceil(timeoutOf(this.request) - (this.resources.runtime.now() - this.#started)));
   }
@@ -105,7 +105,7 @@ export class CallContext implements Recipient {
     return decodeInput(requestFormat(this.request), bytes);
   }
 
-  /** Ends the charge for the request's body. */
+  /** Releases the memory that the request's body is charged in the budget. */
   releaseInput(): void {
     this.#body.release();
   }
@@ -143,7 +143,7 @@ export class CallContext implements Recipient {
     return sendResponse(request, response, { status, headers, body }, this.resources.isClosing(), this.#body.isUnread);
   }
 
-  /** An error's failure for the client. Only the operator learns what is wrong with a caller, because the application made it. */
+  /** Turns an error into the failure for the client. The details of a bad caller go only to the operator. */
   report(error: unknown): Failure {
     if (isCallerError(error))
       this.resources.notice({

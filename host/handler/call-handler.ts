@@ -23,13 +23,14 @@ import { type CallRoute, routeBelow, routeOf } from "./requests.js";
 
 const OPTIONS = ["calls", "prefix", "authorize", "allowedOrigins"] satisfies (keyof CallHandlerOptions)[];
 
-/** Express strips its mount point from `url`, and keeps the whole path in `originalUrl`. */
+/** A request below a mount point. Express strips that from `url`, and keeps the whole path in `originalUrl`. */
 type MountedMessage = IncomingMessage & { readonly originalUrl?: string };
 
 /** The result of `callHandler`: a function from `Request` to `Response`, with `node` for Node's own servers. */
 export interface CallHandler<Context = unknown> {
   /**
-   * For Hono, Bun, Deno, and any other server that takes a function from `Request` to `Response`. `authorize` gets the context.
+   * Serves a call in Hono, Bun, Deno, and any other server that takes a function from `Request` to `Response`.
+   * `authorize` gets the context.
    * @example app.all("/api/*", (c) => handler(c.req.raw, c));
    */
   (
@@ -37,8 +38,8 @@ export interface CallHandler<Context = unknown> {
     ...context: undefined extends Context ? [context?: Context] : [context: Context]
   ): Promise<Response>;
   /**
-   * For the request and the response of `node:http`, as in Express. `authorize` gets the request as its context.
-   * Other paths go to `next`, or get 404.
+   * Serves a call with the request and the response of `node:http`, as in Express. `authorize` gets the request as its
+   * context. Other paths go to `next`, or get 404.
    * @example app.use("/api", handler.node);
    */
   readonly node: (

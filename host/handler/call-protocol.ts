@@ -33,9 +33,9 @@ import {
 } from "./requests.js";
 
 const METHODS = ["POST", "OPTIONS"];
-/** EventSource can only GET. */
+/** The HTTP methods of a live query. They include GET, because EventSource can use no other. */
 const WATCH_METHODS = ["GET", "HEAD", ...METHODS];
-/** The room in the body of a batch or a shared stream, beyond that of one input. */
+/** The bytes that the body of a batch or a shared stream may have, in addition to the limit of one input. */
 const LIST_BYTES = 2 * MAX_BATCH_BYTES;
 
 export interface CallProtocolOptions extends CallHandlerOptions, Pick<LiveQueriesOptions, "pinConnection"> {
@@ -64,7 +64,7 @@ export class CallProtocol {
     this.#resources = { budget, runtime, notice, isClosing: () => this.#isClosed };
   }
 
-  /** @returns the status, when the response has ended */
+  /** Serves one request. Resolves with the HTTP status when the response has ended. */
   async serve(
     route: CallRoute,
     request: HttpRequest,
@@ -215,7 +215,7 @@ export class CallProtocol {
     await context.send(format.join(replies.splice(0)));
   }
 
-  /** The id is random, so that it matches no session of another caller, nor one from before a restore. */
+  /** Opens a session. Its id is random, so it matches no session of another caller, nor one from before a restore. */
   async #openSession(context: CallContext): Promise<void> {
     const { randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length)) } = this.options;
     this.#expectSessions();
@@ -226,6 +226,7 @@ export class CallProtocol {
   }
 
   /**
+   * Checks that a call is served, and asks `authorize` about it.
    * @returns the caller, if the call has one
    * @throws {HttpError} that does not tell a name which is not served from one which does not exist
    */

@@ -10,7 +10,7 @@ export type Consistency = "linearizable" | "local";
 export type Body = Uint8Array | string;
 
 export interface TargetOptions {
-  /** In ms. */
+  /** The call's time limit, in ms. */
   readonly timeout: number;
   /** The value that `authorize` returned. A machine without callers ignores it. */
   readonly caller?: unknown;
@@ -33,16 +33,16 @@ export interface LiveOptions extends TargetOptions {
 export interface Recipient {
   /** Whether the client has left. */
   readonly isGone: () => boolean;
-  /** The charge for a large result. The protocol releases it when the result is sent. */
+  /** The budget's charge for a large result. The protocol releases it when the result is sent. */
   transfer(): Transfer;
 }
 
 export interface CallTarget {
-  /** The names are read at each call, so they may change. */
+  /** The names of the machine's commands. They are read at each call, so they may change. */
   readonly commandNames: readonly string[];
   readonly queryNames: readonly string[];
   readonly maxInputBytes: number;
-  /** A member that is not ready ends its streams, so that their clients go to another. */
+  /** Whether the member is ready. If not, it ends its streams, so that their clients go to another member. */
   readonly isReady: boolean;
   /** Whether the member has begun to stop. */
   readonly isStopping?: boolean;
@@ -55,11 +55,11 @@ export interface CallTarget {
     options: ResultOptions & { readonly key?: string | undefined; readonly ticket?: Ticket },
   ): Promise<Body>;
   query(name: string, input: unknown, options: ResultOptions & { readonly consistency: Consistency }): Promise<Body>;
-  /** Yields the result now, and then each different one. It ends when the signal is aborted or the member stops. */
+  /** Yields a query's result now, and then each changed one, until the signal is aborted or the member stops. */
   watch(name: string, input: unknown, options: LiveOptions): AsyncGenerator<WatchResult, void>;
-  /** Resolves when a local query would have this consistency. Without it, the start of a query is not acknowledged. */
+  /** Resolves when a local query would have this consistency. If absent, a query's start is not acknowledged. */
   confirm?(name: string, options: { readonly timeout: number; readonly consistency: Consistency }): Promise<unknown>;
-  /** Without it, keys, sessions and batches are refused. */
+  /** Opens a client's session. A target without this method refuses idempotency keys, sessions and batches. */
   openSession?(session: number, options: { readonly timeout: number }): Promise<void>;
   notice(notice: KnownNotice): void;
 }

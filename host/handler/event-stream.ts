@@ -25,17 +25,17 @@ const EVENT_GROWTH = 2;
 const SLOW_GROWTH = 8;
 const COMMENT = ":\n\n";
 
-/** A result is encoded once for all its watchers. */
+/** The encoded events of each result, by format, so that a result is encoded once for all its watchers. */
 const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
 const digests = new WeakMap<WatchResult, Uint8Array>();
 
-/** The number of places at which a result waits behind another event. It is charged once for all of them. */
+/** For each result, how many sends of it wait behind another event. The budget is charged once for all of them. */
 const queued = new WeakMap<WatchResult, number>();
 
 export class EventStream {
   readonly #delays: RecentDelays;
   readonly #ended = new AbortController();
-  /** Events are written one at a time, so a slow reader has only one of them encoded. */
+  /** The queue of writes. Events are written one at a time, so only one is encoded for a slow reader. */
   #sending: Promise<unknown> = Promise.resolve();
   #unsent = 0;
   /** Whether an event waits for room or for the reader. */
@@ -56,7 +56,7 @@ export class EventStream {
     return this.#ended.signal;
   }
 
-  /** The ms for which its slow queries may block the member. */
+  /** The ms for which the stream's slow queries may block the member. */
   get maxDelay(): number {
     return this.#delays.longest;
   }
@@ -77,7 +77,7 @@ export class EventStream {
   }
 
   /**
-   * Resolves when the reader can take more.
+   * Sends a result as an event. Resolves when the reader can take more.
    * @param known the digest of a result that need not be sent
    * @throws {HttpError} if the result has to wait, and there is no room for it
    */
@@ -99,7 +99,7 @@ export class EventStream {
     return this.#send(EVENT_GROWTH * bytes.length, id, event);
   }
 
-  /** The event is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
+  /** Tells the client of a slow query. The event skips the queue, as the next slow run may follow in this tick. */
   reportSlow(runMs: number): void {
     const { format, response } = this.context;
     if (this.signal.aborted) return;
@@ -152,7 +152,8 @@ export class EventStream {
 }
 
 /**
- * Charges a result that waits. Its live query pays only for the latest one, and may have a newer one before this is sent.
+ * Charges the budget for a result that waits to be sent. Its live query pays only for the latest one, and may have a
+ * newer one before this is sent.
  * @returns a function that ends the charge
  */
 function chargeQueued(result: WatchResult, budget: MemoryBudget): () => void {

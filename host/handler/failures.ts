@@ -45,7 +45,7 @@ export function isCallerError(error: unknown): boolean {
   return (error instanceof InputError || error instanceof DataError) && error.path.startsWith("caller");
 }
 
-/** The error as a repeat of its command would get it. */
+/** The fields of a handler's error, as a retry of its command would get them. */
 function fieldsOf(thrown: unknown): Record<string, unknown> {
   const { error } = decodeOutcome(encodeError(thrown)) as { error: unknown };
   return error instanceof Error ? { ...error } : { value: error };

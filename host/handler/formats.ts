@@ -50,7 +50,7 @@ export const CBOR_FORMAT: Format = {
   eventData: encodeBase64,
 };
 
-/** Any other type counts as JSON, because `curl -d` names that of a form. */
+/** The format of a request's body. Any type but CBOR counts as JSON, because `curl -d` sends the type of a form. */
 export function requestFormat({ headers }: HttpRequest): Format {
   return headers["content-type"]?.toLowerCase().startsWith(CBOR_TYPE) === true ? CBOR_FORMAT : JSON_FORMAT;
 }
@@ -62,7 +62,7 @@ export function responseFormat(request: HttpRequest): Format {
 }
 
 /**
- * No bytes are the input `undefined`.
+ * Decodes a call's input. An empty body is the input `undefined`.
  * @throws {HttpError} if the input is malformed, or too deep for a schema and the log
  */
 export function decodeInput(format: Format, bytes: Uint8Array): unknown {

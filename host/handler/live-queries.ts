@@ -13,9 +13,9 @@ import { EventStream } from "./event-stream.js";
 import type { Notify } from "./notices.js";
 
 export const MAX_LIVE_QUERIES = 16_384;
-/** A member that is cut off would show an old result for ever. After this many heartbeats, its clients go to another. */
+/** The heartbeats after which an unready member ends its streams. If cut off, it would show an old result for ever. */
 const MAX_UNREADY_HEARTBEATS = 2;
-/** A member is not ready after a slow query either, and no other member would be. So a slow stream gets up to this many more. */
+/** The most extra heartbeats that an unready member keeps a slow stream: a slow query makes any member unready. */
 const MAX_SLOW_HEARTBEATS = 12;
 /** An authorized stream ends after four to five minutes. The jitter spreads the streams that were opened together. */
 const RENEWAL_MS = 240_000;
@@ -29,7 +29,7 @@ export type Subscribe = (
 
 export interface Subscriber {
   readonly subscribe: Subscribe;
-  /** Names the result that the client has already. */
+  /** The digest of the result that the client has already. */
   readonly digest: Uint8Array | undefined;
 }
 
@@ -54,7 +54,7 @@ export class LiveQueries {
 
   constructor(private readonly options: LiveQueriesOptions) {}
 
-  /** @throws any error before the first result, so that it has a status */
+  /** Serves one live query. An error before the first result is thrown, so that it gets an HTTP status. */
   serveOne(context: CallContext, subscribe: Subscribe): Promise<void> {
     return this.#serve(context, 1, async (stream) => {
       const results = await subscribe(stream.signal);
@@ -69,7 +69,7 @@ export class LiveQueries {
     });
   }
 
-  /** The failure of a query ends only that query. */
+  /** Serves several live queries in one stream. The failure of a query ends only that query. */
   serveMany(context: CallContext, queries: readonly Subscriber[]): Promise<void> {
     return this.#serve(context, queries.length, async (stream) => {
       stream.open();
@@ -123,6 +123,7 @@ export class LiveQueries {
   }
 
   /**
+   * Admits a stream of `count` live queries under the limits.
    * @returns a function that releases the stream's share of the limits
    * @throws {HttpError}
    */
@@ -152,7 +153,7 @@ export class LiveQueries {
     return new StreamLimitError(503, "busy", message, true);
   }
 
-  /** @returns a function that cancels them */
+  /** Starts a stream's timers for heartbeats and renewal. Returns a function that cancels them. */
   #startTimers(stream: EventStream): () => void {
     const { renews, target } = this.options;
     const { runtime } = target;

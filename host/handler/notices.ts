@@ -7,7 +7,7 @@ const INTERVAL_MS = 10_000;
 
 export type Notify = (notice: KnownNotice) => void;
 
-/** @returns a function that passes on one notice of each kind in ten seconds */
+/** Returns a function that passes on at most one notice of each kind in ten seconds. */
 export function rateLimited(target: Pick<CallTarget, "notice" | "runtime">): Notify {
   const quietUntil = new Map<string, number>();
   return (notice) => {

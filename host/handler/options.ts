@@ -51,6 +51,7 @@ export type KnownCalls<Name extends string, C, Q> = CallList<Name> &
 type CallList<Name> = { readonly calls?: boolean | readonly Name[] | undefined };
 
 /**
+ * Checks the options of `callHandler`.
  * @param known the names of the machine's commands and queries
  * @throws {TypeError}
  */
@@ -69,7 +70,7 @@ export function checkHandlerOptions(options: CallHandlerOptions, known: readonly
 }
 
 /**
- * @returns the prefix without a trailing slash
+ * Checks the option `prefix`, and returns it without a trailing slash.
  * @throws {TypeError}
  */
 export function parsePrefix(prefix: string): string {

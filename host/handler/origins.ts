@@ -13,7 +13,7 @@ export interface OriginGrant {
 
 export const OWN_ORIGIN: OriginGrant = { headers: {}, allowsCookies: true };
 
-/** @throws {HttpError} for a page of another origin that is not allowed */
+/** Returns what a request's origin is granted. Throws an HttpError for another origin that is not allowed. */
 export function checkOrigin(allowed: readonly string[], request: HttpRequest): OriginGrant {
   const { origin } = request.headers;
   const isListed = origin !== undefined && allowed.includes(origin);
@@ -27,7 +27,7 @@ export function checkOrigin(allowed: readonly string[], request: HttpRequest): O
   throw new HttpError(403, "no permission", message, true);
 }
 
-/** An allowed page may send any header, because `authorize` may need it. */
+/** The headers of a CORS preflight's response. An allowed page may send any header: `authorize` may need it. */
 export function preflightHeaders({ headers }: HttpRequest): Record<string, string> {
   return {
     "access-control-allow-methods": "GET, POST",

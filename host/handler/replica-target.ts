@@ -14,7 +14,7 @@ const HEAP_SHARE = 1 / 4;
 
 const budgets = new WeakMap<RunningReplica, MemoryBudget>();
 
-/** @throws {TypeError} */
+/** Throws a TypeError unless the first argument of the function `subject` is a running replica. */
 export function expectReplica(subject: string, replica: unknown): asserts replica is RunningReplica {
   if (replica instanceof RunningReplica) return;
   throw new TypeError(
@@ -61,7 +61,7 @@ export function newClientBudget(): MemoryBudget {
   return new MemoryBudget(Math.min(clientBytesFor(processMemoryBytes()), Math.floor(heapLimitBytes() * HEAP_SHARE)));
 }
 
-/** The protocol has checked the name. */
+/** Looks up a call by a name that the protocol has already checked. */
 function named<Call>(calls: Readonly<Record<string, Call>>, name: string): Call {
   return calls[name] as Call;
 }

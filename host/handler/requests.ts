@@ -18,7 +18,7 @@ import { checkIdempotencyKey } from "../session/envelope.js";
 import type { Consistency } from "./call-target.js";
 
 const DEFAULT_TIMEOUT_MS = 5000;
-/** A path that ends in a slash is followed by a name. The first that fits counts. */
+/** The routes of calls, by kind. A path that ends in a slash is followed by a name. The first match counts. */
 const ROUTES = [
   ["query", Path.QUERY],
   ["command", Path.COMMAND],
@@ -38,7 +38,7 @@ export interface CallRoute {
   readonly search: string;
 }
 
-/** @returns undefined if the path, below any prefix, is not that of a call */
+/** Parses a URL as a call below any prefix; undefined if it is no call. */
 export function routeOf(url: string): CallRoute | undefined {
   const mark = url.indexOf("?");
   const path = mark < 0 ? url : url.slice(0, mark);
@@ -50,7 +50,7 @@ export function routeOf(url: string): CallRoute | undefined {
   return undefined;
 }
 
-/** @returns undefined if the path is not that of a call directly below this prefix */
+/** Parses a URL as a call directly below this prefix; undefined if it is no such call. */
 export function routeBelow(prefix: string, url: string): CallRoute | undefined {
   const route = url.startsWith(prefix) ? routeOf(url.slice(prefix.length)) : undefined;
   return route?.prefix === "" ? { ...route, prefix } : undefined;
@@ -64,7 +64,7 @@ export function nameOf({ name }: CallRoute): string {
   }
 }
 
-/** @returns undefined if there are none */
+/** Parses a URL's query, and refuses parameters that are not `known`; undefined if there is no query. */
 export function parametersOf({ search }: CallRoute, known: readonly string[]): URLSearchParams | undefined {
   if (search === "") return undefined;
   const parameters = new URLSearchParams(search);
