@@ -11,15 +11,15 @@ import type { HttpResponse } from "./message.js";
 const PIECE_LENGTH = 16 << 10;
 /** Unsent bytes that are not charged, as the stream itself takes more: short responses are sent even when the budget is used up. */
 export const FREE_RESPONSE_BYTES = 4 << 10;
-/** Bytes of a large body that must arrive before it gets room for the rest: announcing a length alone holds up nobody. */
+/** The bytes of a large body that must arrive before it gets room for the rest: a mere length holds up nobody. */
 const DEPOSIT_BYTES = 16 << 10;
 /** ms without progress after which a transfer makes way for those that wait. */
 export const SLOW_CLIENT_MS = 1000;
-/** ms after which any transfer does. Sooner, a busy node would begin ever more of them, and finish none. */
+/** ms after which any transfer makes way for those that wait. Sooner, a busy node would begin many and finish none. */
 const TURN_MS = 5000;
 /** A check that comes this many ms late shows a busy node, and says nothing of the client. */
 const LATE_MS = 100;
-/** The bytes of a body that count as progress. */
+/** The bytes of a body that must arrive between two checks to count as progress. */
 const PROGRESS_BYTES = 64 << 10;
 /** ms without progress after which a large response is broken off, so that others get its memory. */
 export const STALLED_READER_MS = 60_000;
@@ -27,12 +27,12 @@ export const STALLED_READER_MS = 60_000;
 export const MAX_WAIT_MS = 20_000;
 
 export interface ClientResources {
-  /** The total for all that is held for clients. */
+  /** The memory budget for everything that is held for clients. */
   readonly budget: MemoryBudget;
   readonly runtime: Pick<MemberRuntime, "after" | "now">;
 }
 
-/** {@link Transfer.acquire}, with a time limit. */
+/** Reserves bytes like {@link Transfer.acquire}, but waits for room only for a limited time. */
 function acquire(transfer: Transfer, bytes: number, { runtime }: ClientResources): boolean | Promise<boolean> {
   const isGranted = transfer.acquire(bytes);
   if (typeof isGranted === "boolean") return isGranted;
@@ -51,7 +51,7 @@ export class Inbox {
   #arrived = 0;
   /** The size that the transfer was granted for the whole body; 0 if it holds only what has arrived. */
   #granted = 0;
-  /** With so many bytes, the body asks for room for the rest. */
+  /** The number of arrived bytes at which the body asks for room for the rest. */
   #deposit = DEPOSIT_BYTES;
   #cancelTimer: (() => void) | undefined;
 
@@ -76,7 +76,7 @@ export class Inbox {
   }
 
   /**
-   * The body has arrived, and takes so many bytes from now on.
+   * Records that the whole body has arrived, and charges `bytes` for it from now on.
    * @returns false if there is no room
    */
   complete(bytes: number): boolean {
@@ -106,7 +106,7 @@ export class Inbox {
     return true;
   }
 
-  /** @param age of the grant at the next check, in ms */
+  /** Checks later whether the body must make way for others. `age` is that of its grant at the check, in ms. */
   #monitor(transfer: Transfer, age: number): void {
     const before = this.#arrived;
     this.#cancelTimer = checkLater(this.resources, (isNodeBusy) => {
@@ -154,7 +154,7 @@ export abstract class Outbox {
 
   abstract destroy(): void;
 
-  /** @returns false if the writer should wait for {@link drained} */
+  /** Charges and writes a chunk. Returns false if the writer should wait for {@link drained}. */
   write(chunk: Uint8Array | string): boolean {
     return !this.#charge(chunk.length) || this.sink.write(chunk, this.#onFlushed());
   }
@@ -164,7 +164,7 @@ export abstract class Outbox {
     if (this.#charge(chunk?.length ?? 0)) this.sink.end(chunk, this.#onFlushed());
   }
 
-  /** See {@link HttpResponse.retain}. */
+  /** Reserves the most memory that the writer will keep from now on. See {@link HttpResponse.retain}. */
   retain(bytes: number): Promise<void> | undefined {
     const hold = (hasRoom: boolean) => {
       this.#retained = hasRoom ? bytes : 0;
@@ -191,7 +191,7 @@ export abstract class Outbox {
     });
   }
 
-  /** See {@link HttpResponse.transfer}. */
+  /** The response's own charge in the budget. See {@link HttpResponse.transfer}. */
   transfer(): Transfer {
     if (this.#transfer !== undefined) return this.#transfer;
     const transfer = this.resources.budget.transfer();
@@ -203,7 +203,7 @@ export abstract class Outbox {
     return transfer;
   }
 
-  /** @returns false if the response was broken off, because there is no room for so many more bytes */
+  /** Charges `more` unsent bytes. Returns false if there is no room, and the response was broken off. */
   #charge(more: number): boolean {
     const backlog = Math.max(this.#retained, this.sink.writableLength + more);
     const bytes = backlog > FREE_RESPONSE_BYTES ? backlog : 0;

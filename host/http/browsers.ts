@@ -6,14 +6,14 @@ import type { BufferedResponse } from "./response.js";
 
 type Asked = Pick<HttpRequest, "headers">;
 
-/** "none": a person typed the address. */
+/** The values of `Sec-Fetch-Site` that are not cross-site. "none" means that a person typed the address. */
 const OWN_SITES = ["same-origin", "none"];
 const CHALLENGE = "www-authenticate";
 
 /**
- * A browser adds the user's password or certificate to each request, also to those that a page of another site makes. Such a page
- * cannot read the responses, but it could change something.
- * @throws {HttpError} if it tries
+ * Refuses a change that a page of another site asks for. A browser adds the user's password or certificate to such a
+ * request too. The page cannot read the response, but it could change something.
+ * @throws {HttpError}
  */
 export function refuseForeignPage(request: Asked): void {
   if (isForeignPage(request))
@@ -31,7 +31,7 @@ export function isForeignPage({ headers }: Asked): boolean {
   return !isOwn;
 }
 
-/** A browser answers a challenge for a password with a dialog of its own. The explorer's page has a better one. */
+/** Removes the password challenge from a response to a script, so that the browser shows no dialog of its own. */
 export function withoutDialog(response: BufferedResponse, { headers }: Asked): BufferedResponse {
   if (response.headers[CHALLENGE] === undefined || headers["sec-fetch-dest"] !== "empty") return response;
   return { ...response, headers: { ...response.headers, [CHALLENGE]: 'Bearer realm="metalraft"' } };

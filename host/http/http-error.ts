@@ -52,7 +52,6 @@ export class HttpError extends Error {
   override readonly name = "HttpError";
 
   constructor(
-    /** HTTP status. */
     readonly status: number,
     readonly error: HttpErrorName,
     message: string,
@@ -103,7 +102,7 @@ export function noRoom(held: number): HttpError {
   return unavailable("busy", `requests under way hold ${held} bytes already, as much as is allowed`);
 }
 
-/** 413: more bytes than a log entry has room for. 431: the same of a header. */
+/** 413 or 431: a body has more bytes than a log entry has room for, or a header is too long. */
 export function tooLarge(what: string, limit: number, status: 413 | 431 = 413): HttpError {
   const message = `${what} is longer than the limit of ${limit} bytes`;
   return new HttpError(status, "too large", message, true, { [LIMIT_HEADER]: String(limit) });
@@ -115,7 +114,7 @@ export function storeFull(limit: number): HttpError {
   return new HttpError(507, "full", message, true, { [LIMIT_HEADER]: String(limit) });
 }
 
-/** 503: it did not happen, and may be tried again. */
+/** 503: the request had no effect, and may be sent again. */
 export function unavailable(error: HttpErrorName, message: string): HttpError {
   return new HttpError(503, error, message, true);
 }

@@ -11,35 +11,35 @@ export interface HttpRequest {
   readonly version?: string;
   /** Path and query. */
   readonly url: string;
-  /** Names are in lower case. `host` is there over HTTP/2, too. */
+  /** The headers, by their names in lower case. `host` is there over HTTP/2, too. */
   readonly headers: IncomingHttpHeaders;
-  /** Undefined for a request from this process. */
+  /** The client's socket; undefined for a request from this process. */
   readonly socket: Socket | undefined;
   /** The client's address, for a request without a socket. */
   readonly address?: string | undefined;
-  /** Undefined if there is none. */
+  /** The reader of the body; undefined if the request has no body. */
   readonly body: BodyReader | undefined;
 }
 
 export interface BodyReader {
   /**
-   * @returns the next chunk; undefined after the last one
+   * Resolves with the next chunk of the body; undefined after the last one.
    * @throws {HttpError} if the body is malformed, cut short or too slow
    */
   read(): Promise<Uint8Array | undefined>;
-  /** Drops the rest. Resolves when the response may end. */
+  /** Discards the rest of the body. Resolves when the response may end. */
   discard(): Promise<void>;
 }
 
 export interface HttpResponse {
-  /** Whether it has been sent completely, or the client has disconnected. */
+  /** Whether the response has been sent completely, or the client has disconnected. */
   readonly closed: boolean;
   readonly headersSent: boolean;
   /** Divides the writing of a long response into time slices. */
   readonly slicer: TimeSlicer;
   once(event: "close", listener: () => void): unknown;
   writeHead(status: number, headers?: Readonly<Record<string, string>>): void;
-  /** @returns false if the writer should wait for {@link drained} */
+  /** Writes a chunk of the body. Returns false if the writer should wait for {@link drained}. */
   write(chunk: Uint8Array | string): boolean;
   /** Resolves when the client has read on, or has disconnected. */
   drained(): Promise<void>;
@@ -51,7 +51,7 @@ export interface HttpResponse {
   /** The response's own charge, for a result that is charged before it is made. It is released when the response closes. */
   transfer?(): Transfer;
   end(chunk?: Uint8Array | string): void;
-  /** Breaks it off, so that the client does not take a part for the whole. */
+  /** Breaks the response off, so that the client does not take a part for the whole. */
   destroy(): void;
 }
 

@@ -12,7 +12,7 @@ import type { BodyReader, HttpRequest, HttpResponse } from "./message.js";
  */
 const MAX_DISCARDED_BYTES = 16 << 20;
 const MAX_DISCARD_MS = 2000;
-/** A target as proxies send it (RFC 9112, 3.2.2): the authority, and the rest. */
+/** Matches a request target as proxies send it (RFC 9112, 3.2.2), and captures the authority and the rest. */
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)\/?(.*)$/is;
 
 export class Http1Request implements HttpRequest {
@@ -45,7 +45,7 @@ export function mountedRequest(message: IncomingMessage & { readonly body?: unkn
   return { method, url, headers, socket, body: isConsumed ? parsedBody(message) : new Http1Body(message) };
 }
 
-/** Over HTTP/2, a body needs no header. */
+/** Whether a request has a body. Over HTTP/2, no header need announce it. */
 function hasBody({ headers, httpVersionMajor }: IncomingMessage): boolean {
   const length = headers["content-length"];
   return length === undefined ? headers["transfer-encoding"] !== undefined || httpVersionMajor > 1 : Number(length) > 0;
@@ -73,10 +73,7 @@ function parsedBody({ body, headers }: IncomingMessage & { readonly body?: unkno
   };
 }
 
-/**
- * A request has exactly one `Host` (RFC 9112, 3.2); `node:http` keeps the first of several.
- * @returns the error, if any
- */
+/** Returns an error unless a request has exactly one `Host` (RFC 9112, 3.2); `node:http` keeps the first of several. */
 export function checkHost({ httpVersion, rawHeaders }: IncomingMessage): HttpError | undefined {
   const count = rawHeaders.filter((text, at) => at % 2 === 0 && text.toLowerCase() === "host").length;
   if (count > 1) return badRequest("the header Host is there more than once: give it once");
@@ -84,7 +81,7 @@ export function checkHost({ httpVersion, rawHeaders }: IncomingMessage): HttpErr
 }
 
 class Http1Body implements BodyReader {
-  /** The client waits for "100 Continue", which it gets once the body is needed. */
+  /** Whether the client waits for "100 Continue", which it gets once the body is needed. */
   #isWithheld: boolean;
   #failure: HttpError | undefined;
   /** The bytes that have yet to be read; NaN if the length is not stated. */
@@ -101,7 +98,7 @@ class Http1Body implements BodyReader {
     this.#left = Number(message.headers["content-length"]);
   }
 
-  /** The rest will not come: its reader gets this error. */
+  /** Fails the body, whose rest will not arrive: its reader gets this error. */
   fail(error: HttpError): void {
     this.#failure ??= error;
     this.#wake?.();

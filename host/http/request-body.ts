@@ -8,7 +8,7 @@ import type { HttpRequest } from "./message.js";
 export interface BodyLimits {
   /** The name of the content, for the error. */
   readonly what: string;
-  /** Its maximum length in bytes. */
+  /** The body's maximum length in bytes. */
   readonly maxBytes: number;
 }
 
@@ -33,7 +33,7 @@ export class RequestBody {
   }
 
   /**
-   * Reads all of it.
+   * Reads the whole body.
    * @returns its chunks
    * @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now
    */

@@ -27,7 +27,7 @@ export function fromWebRequest(original: Request): FromWeb {
 }
 
 /**
- * The request for an application's code. Unless it came as a `Request`, it has no body.
+ * Makes the Fetch `Request` that an application's code gets. Unless it came as a `Request`, it has no body.
  * @throws {HttpError} if its host or a header is not valid
  */
 export function toWebRequest(request: FromWeb, withCookies: boolean): Request {
@@ -64,12 +64,12 @@ function readerOf(request: Request): BodyReader {
   };
 }
 
-/** A short response that is written at once becomes the body as it is. Any other is a stream, and is charged until it is read. */
+/** A response that becomes a Fetch `Response`. Unless short and written at once, it is a stream, charged until read. */
 export class WebResponse extends Outbox implements HttpResponse {
   readonly slicer = TIME_SLICER;
   readonly #body: BodySink;
   readonly #isHead: boolean;
-  /** Undefined once it has been called. */
+  /** Hands the `Response` to the server; undefined once it has been called. */
   #resolve: ((response: Response) => void) | undefined;
   #head: ResponseInit | undefined;
 
@@ -119,7 +119,7 @@ export class WebResponse extends Outbox implements HttpResponse {
     this.#body.destroy();
   }
 
-  /** The server still needs a response, if it has none yet. */
+  /** Gives up the response. The server still needs one, so it gets a 503 if it has none yet. */
   #abandon(): void {
     this.#respond(null, { status: 503 });
   }
@@ -150,7 +150,7 @@ class BodySink implements Sink {
     this.#listeners[event].add(listener);
   }
 
-  /** It closes only once. */
+  /** Like `on`, because the sink closes only once. */
   once(event: "close", listener: () => void): void {
     this.on(event, listener);
   }
