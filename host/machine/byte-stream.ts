@@ -24,7 +24,7 @@ export class ByteReader {
     return false;
   }
 
-  /** A u32 length and that many bytes. */
+  /** Reads one value: a u32 length, and that many bytes. */
   async value(): Promise<Uint8Array> {
     return this.#read(new FieldReader(await this.#read(4)).u32());
   }
@@ -69,13 +69,13 @@ export class BytePipe implements AsyncIterable<Uint8Array> {
     return this.#end?.error !== undefined;
   }
 
-  /** Copies the piece. */
+  /** Adds a copy of the piece to the stream. */
   write(piece: Uint8Array): void {
     if (!this.#isDiscarding) this.#pieces.push(new Uint8Array(piece));
   }
 
   /**
-   * Passes the written pieces on.
+   * Passes the written pieces on to the reader.
    * @returns a promise that resolves when the reader has taken them
    */
   ready(): Promise<void> | undefined {
@@ -92,7 +92,7 @@ export class BytePipe implements AsyncIterable<Uint8Array> {
     this.#wakeReader?.();
   }
 
-  /** The reader wants no more. */
+  /** Discards the rest of the stream, because the reader wants no more. */
   discard(): void {
     this.#isDiscarding = true;
     this.#take();

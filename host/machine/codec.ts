@@ -6,11 +6,11 @@ import { encodeDirectly } from "./cbor/encoder.js";
 import { LONE_SURROGATE, Tag } from "./cbor/format.js";
 import { cloneData, isPlainData, walk } from "./plain-data.js";
 
-/** The encoder and the decoder are recursive. */
+/** The deepest nesting of an input or a result, because the encoder and the decoder are recursive. */
 const MAX_DEPTH = 256;
-/** An object counts each time that it occurs, so a small value with shared parts can be a huge one. */
+/** The most objects in a value. Each occurrence counts, because shared parts can make a small value a huge one. */
 const MAX_OBJECTS = 1 << 24;
-/** The time to print a bigint grows with the square of its length. */
+/** The longest bigint that a caller may send, because the time to print it grows with the square of its length. */
 const MAX_UNTRUSTED_BIGINT_BYTES = 256;
 
 export type EncodeOptions = NonNullable<Parameters<typeof cbor.encode>[1]>;
@@ -41,7 +41,7 @@ export const TAG_DECODERS: NonNullable<DecodeOptions["tags"]> = {
   [Tag.DICTIONARY]: (decode) => dictionaryOf(decode() as [string, unknown][]),
 };
 
-/** Keys keep their order, because a command can see it. */
+/** The options for cborg. The keys of objects keep their order, because a command can see it. */
 export function encodeOptions(typeEncoders: Readonly<Record<string, TypeEncoder>>): EncodeOptions {
   return { typeEncoders, mapSorter: undefined } as unknown as EncodeOptions;
 }
@@ -60,10 +60,7 @@ const DECODE_UNTRUSTED: DecodeOptions = {
   },
 };
 
-/**
- * @param subject and `root` name the value in an error
- * @throws {DataError} unless the value is plain data
- */
+/** Throws a {@link DataError} unless the value is plain data. `subject` and `root` name the value in the error. */
 export function checkData(value: unknown, subject: string, root: string): void {
   if (isPlainData(value, MAX_DEPTH, MAX_OBJECTS)) return;
   let objects = 0;
@@ -74,7 +71,7 @@ export function checkData(value: unknown, subject: string, root: string): void {
   for (const _ of walk(value, { subject, root, isState: false, enter }));
 }
 
-/** @param value plain data; see {@link checkData} */
+/** Encodes plain data as CBOR. The value must have passed {@link checkData}. */
 export function encodeData(value: unknown): Uint8Array {
   return encodeDirectly(value)?.slice() ?? cbor.encode(value, ENCODE);
 }
@@ -84,7 +81,7 @@ export function encodeTransient(value: unknown): Uint8Array {
   return encodeDirectly(value) ?? cbor.encode(value, ENCODE);
 }
 
-/** The value shares no memory with the bytes. */
+/** Decodes trusted CBOR. The value shares no memory with the bytes. */
 export function decodeData(bytes: Uint8Array): unknown {
   const value = decodeDirectly(bytes);
   return value === UNSUPPORTED ? cbor.decode(bytes, DECODE) : value;
@@ -100,7 +97,7 @@ export function decodeUntrusted(bytes: Uint8Array): unknown {
 }
 
 /**
- * Gives the value that encoding and decoding would give.
+ * Copies plain data, with the result that encoding and decoding would give.
  * @throws {DataError}
  */
 export function copyData(value: unknown, subject: string, root: string): unknown {

@@ -5,7 +5,7 @@ import { isPromise, type Machine, type MaybePromise } from "./machine.js";
 
 export interface DueCommand {
   readonly name: string;
-  /** The time of day, in ms since 1970. */
+  /** The time at which the command is due, in ms since 1970. */
   readonly time: number;
 }
 
@@ -24,7 +24,7 @@ export function dueTime(machine: Machine, name: string, state: unknown): MaybePr
   return isPromise(time) ? time.then(check) : check(time);
 }
 
-/** The command with the earliest time. It is a promise only if one of the machine's functions returns one. */
+/** The timer command that is due first. The result is a promise only if one of the machine's timers returns one. */
 export function nextDue(machine: Machine, state: unknown): MaybePromise<DueCommand | undefined> {
   const names = Object.keys(machine.due ?? {});
   const from = (position: number, earliest?: DueCommand): MaybePromise<DueCommand | undefined> => {

@@ -11,7 +11,7 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
   readonly id: number;
   /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */
   readonly directory: string | undefined;
-  /** Set if the code of another bundle has just closed the store, which so needs no check. */
+  /** Set if the code of another bundle has just closed the store, so that the store needs no check. */
   readonly isReopened?: boolean;
 }
 

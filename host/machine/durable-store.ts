@@ -19,16 +19,16 @@ import type { SqliteDatabase } from "./sqlite/driver.js";
 import { type Columns, columnsOf } from "./sqlite/schema/columns.js";
 import { isStoreFailure } from "./store-errors.js";
 
-/** A store up to this size is copied into memory for a rehearsal. */
+/** A store up to this size is copied into memory for the dry run of a migration. */
 const MAX_COPIED_BYTES = 64 << 20;
 
-/** The field of a definition with an {@link Isolation}. `sqliteStore` has one. */
+/** The key under which a definition has its {@link Isolation}. `sqliteStore` has one. */
 export const ISOLATION = Symbol.for("metalraft.isolation");
 
-/** The field of a durable machine with its definition. The command line reads it from the application's copy of this library. */
+/** The key of a durable machine's definition. The command line reads it from the application's copy of the library. */
 export const DEFINITION = Symbol.for("metalraft.definition");
 
-/** A snapshot or a digest has ended early, and may be repeated. */
+/** A snapshot or a digest has ended early, because the store was reopened. It may be repeated. */
 export class StoreReopenedError extends Error {
   override readonly name = "StoreReopenedError";
   constructor() {
@@ -48,11 +48,11 @@ export interface Isolation<Store> {
   markMalformed(store: Store): Promise<void>;
   keepAside(store: Store): void;
   release(store: Store): string;
-  /** Lends an empty directory inside that of the store. Both are undefined for a replica in memory. */
+  /** Calls `use` with an empty scratch directory inside `parent`. Both are undefined for a replica in memory. */
   withScratch(parent: string | undefined, use: (directory: string | undefined) => Promise<void>): Promise<void>;
 }
 
-/** The store as of one moment, while commands continue. */
+/** A view of the store as of one moment, while commands continue. */
 export interface StoreView<Store> {
   readonly store: Store;
   /** Whether the application reads the store itself, and not this view. */
@@ -62,7 +62,7 @@ export interface StoreView<Store> {
 
 type Definition<Store> = DurableDefinition<Store, unknown, unknown> & { readonly [ISOLATION]?: Isolation<Store> };
 
-/** @param newest undefined if no version of the machine has a digest */
+/** Wraps an open durable store as a {@link StateStore}. `newest` is undefined if no version has a digest. */
 export function storeOf<Store>(
   first: Definition<Store>,
   opened: Store,
@@ -151,7 +151,7 @@ class OpenReads {
   }
 }
 
-/** See `Machine.initialColumns`. */
+/** The tables and columns that `initial` makes in a scratch database. See `Machine.initialColumns`. */
 export async function initialColumnsOf<Store>(
   definition: Definition<Store>,
   isStepwise: boolean | undefined,
@@ -190,14 +190,14 @@ function isolationOf<Store>(hooks: Isolation<Store> | undefined, current: () => 
   };
 }
 
-/** The store may hold the changes of a rehearsal. */
+/** The store could not be restored after the dry run of a migration, so it may hold that run's changes. */
 export class RollbackError extends Error {
   override readonly name = "RollbackError";
 }
 
 /**
- * Migrates in a transaction that then fails. A simple store changes its memory first and its file last, and undoes nothing. So it also
- * gets its own snapshot back, unless it is too large to be such a store.
+ * Does a dry run of a migration, in a transaction that then fails. A simple store changes its memory first and its file
+ * last, and undoes nothing. So it also gets its own snapshot back, unless it is too large to be such a store.
  */
 async function rehearseAndRestore<Store>(
   store: StateStore<Store>,
@@ -239,7 +239,7 @@ async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[]
   return pieces;
 }
 
-/** A snapshot cannot replace the digest: equal databases differ in their bytes. */
+/** Yields a store's digest as bytes. A snapshot cannot replace it: equal databases differ in their bytes. */
 async function* readDigest<Store>(
   definition: Definition<Store>,
   { read }: Digest,

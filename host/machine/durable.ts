@@ -146,7 +146,7 @@ function newestDigestOf({ digest, previous }: Pick<Machine, "digest" | "previous
   return digest ?? (previous && newestDigestOf(previous));
 }
 
-/** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */
+/** Returns the store once `work` is done: synchronously unless that is a promise, as some stores allow no `await`. */
 function after<Store>(work: unknown, store: Store): MaybePromise<Store> {
   return isPromise(work) ? Promise.resolve(work).then(() => store) : store;
 }

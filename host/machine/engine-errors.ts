@@ -24,7 +24,7 @@ const MESSAGES: Readonly<Record<string, RegExp>> = {
     ].join("|"),
   ),
 };
-/** A statement that can never run, as opposed to a constraint that refuses an input. */
+/** Matches SQLite's errors for a statement that can never run, as opposed to a constraint that refuses an input. */
 const BAD_SQL = new RegExp(
   [
     "^no such (table|column|function|index|collation)|has no column named|^ambiguous column",

@@ -11,9 +11,9 @@
 
 import { type DataKind, dataKindOf, itemsOf } from "./plain-data.js";
 
-/** Words that are hashed between two pauses. */
+/** The number of 32-bit words that are hashed between two pauses. */
 const WORDS_PER_STEP = 1 << 14;
-/** A smaller object is hashed again wherever it occurs, which costs less than remembering all objects. */
+/** The size from which an object's hash is remembered. Hashing a smaller one again at each occurrence costs less. */
 const MIN_REMEMBERED_WORDS = 1024;
 const KIND_TAGS: Readonly<Record<DataKind, number>> = { Array: 1, Object: 2, Map: 3, Set: 4, Date: 5, Uint8Array: 6 };
 const Tag = { STRING: 7, NUMBER: 8, BIGINT: 9, CONSTANT: 10, CHILD: 11, ANCESTOR: 12 } as const;
@@ -24,7 +24,7 @@ const NO_ITEMS: readonly unknown[] = [];
 export interface DataHash {
   readonly low: number;
   readonly high: number;
-  /** The 32-bit words that were hashed: a measure of the work. */
+  /** The number of 32-bit words that were hashed: a measure of the work. */
   readonly words: number;
 }
 
@@ -72,7 +72,7 @@ export class Hasher implements DataHash {
   }
 }
 
-/** An object, with the hash of its items before `next`. */
+/** An object that is being hashed, with the hash of its items before `next`. */
 class Visit extends Hasher {
   items: readonly unknown[];
   next = 0;
@@ -94,7 +94,7 @@ class Visit extends Hasher {
     if (kind === "Uint8Array") this.bytes(object as Uint8Array);
   }
 
-  /** Adds an object that is done, or that contains this one. */
+  /** Adds to the hash an object that is completely hashed, or that contains this one. */
   link(other: Visit): void {
     this.word(other.isDone ? Tag.CHILD : Tag.ANCESTOR);
     this.word(other.isDone ? other.low : this.depth - other.depth);
@@ -132,7 +132,7 @@ export function* hashInSteps(root: object): Generator<undefined, DataHash> {
   }
 }
 
-/** @returns undefined if the object is known, and has been added to its parent */
+/** Begins to hash an object. Returns undefined if it is already known, and has been added to its parent's hash. */
 function enter(object: object, parent: Visit, remembered: Map<object, Visit>): Visit | undefined {
   if (!parent.isRemembered) remembered.set(parent.object, parent);
   parent.isRemembered = true;
@@ -166,10 +166,10 @@ export function areEqualStates(one: unknown, other: unknown): boolean {
   return first.low === second.low && first.high === second.high;
 }
 
-/** Most objects have the keys of the one before. */
+/** The keys that were sorted last, as a cache: most objects have the keys of the one before. */
 let recent = { keys: [""], sorted: [""] };
 
-/** Keys and values in turn, by key. */
+/** An object's keys and values in turn, sorted by key. */
 export function sortedItemsOf(object: object): unknown[] {
   const keys = Object.keys(object);
   if (keys.length !== recent.keys.length || keys.some((key, at) => key !== recent.keys[at]))

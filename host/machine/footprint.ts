@@ -6,19 +6,19 @@ import type { StateStore } from "./machine.js";
 import { dataKindOf } from "./plain-data.js";
 import { type SqliteDatabase, selectValue } from "./sqlite/driver.js";
 
-/** A number takes this many words of a hash. */
+/** The 32-bit words that one number takes in a state's hash. */
 const WORDS_PER_ITEM = 3;
 
 export interface Footprint {
   readonly digest: string;
-  /** A bound on the number of deadlines in it. */
+  /** An upper bound on the number of deadlines in the part of the state that the timer reads. */
   readonly items: number;
 }
 
 type Reader = (state: unknown) => unknown;
 
 /**
- * The state must not change meanwhile.
+ * Hashes the part of a state that a timer reads. The state must not change meanwhile.
  * @returns undefined for a durable store other than SQLite, whose contents are opaque
  */
 export async function footprintOf(
@@ -41,7 +41,7 @@ function fieldsReadBy(read: Reader, state: object): object {
   return [...fields.values()];
 }
 
-/** Sums up the tables and columns that the reader's statements name. SQLite has no hash function. */
+/** Sums up the tables and columns that a timer's statements name. SQLite has no hash function. */
 async function columnsReadBy(read: Reader, db: SqliteDatabase): Promise<Footprint> {
   const words = new Set((await statementsOf(read, db)).join(" ").toLowerCase().split(/\W+/));
   const namedIn = (source: string) =>

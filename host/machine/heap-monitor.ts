@@ -7,16 +7,16 @@ import { oldSpaceBytes } from "../base/system.js";
 import type { StoreNotice } from "./machine.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
 
-/** The rest is for the program, and for the old state while a member loads its leader's snapshot. */
+/** The fraction of the heap for a state. The rest is for the program, and for the old state while a snapshot loads. */
 const STATE_SHARE = 1 / 2;
-/** Hardly any state is more times as large as its snapshot, so a small snapshot needs no estimate. */
+/** A loaded state is hardly ever more than this multiple of its snapshot, so a small snapshot needs no estimate. */
 const MAX_GROWTH = 16;
 
-/** Rough sizes in V8, in bytes. */
+/** The rough size of a field or an array item in V8. */
 const SLOT_BYTES = 8;
 const OBJECT_BYTES = 48;
 const BOX_BYTES = 20;
-/** For each key or value in a hash table. */
+/** The rough size of each key or value in a hash table of V8. */
 const TABLE_BYTES = 16;
 /** An object with more keys and values is taken for a hash table. Smaller ones share their keys with others of their shape. */
 const MAX_RECORD_ITEMS = 256;
@@ -30,7 +30,7 @@ export class HeapMonitor {
   ) {}
 
   /**
-   * Checks a state in steps, during which it must not change. Warns at most once.
+   * Warns, at most once, if a state may not fit the heap. It works in steps, and the state must not change.
    * @param shared the objects that occur more than once in it
    */
   *check(state: unknown, shared: ReadonlySet<object>, snapshotBytes: number): Generator<undefined, void> {
@@ -67,7 +67,7 @@ function* loadedBytes(state: unknown, shared: ReadonlySet<object>): Generator<un
   return bytes;
 }
 
-/** An object with its texts and numbers, but without the objects in it. The contents of a Uint8Array lie outside the heap. */
+/** The heap that an object takes with its texts and numbers, but without nested objects or a Uint8Array's contents. */
 function ownBytes(object: object): number {
   const kind = dataKindOf(object) as DataKind;
   const items = itemsOf(object, kind);
@@ -78,7 +78,7 @@ function ownBytes(object: object): number {
   return bytes;
 }
 
-/** What a value takes beside its slot. */
+/** The bytes of heap that a value takes in addition to its slot. */
 function boxBytes(value: unknown): number {
   if (typeof value === "string") return BOX_BYTES + value.length * (/[\u0100-\uffff]/.test(value) ? 2 : 1);
   const isBoxed = typeof value === "bigint" || (typeof value === "number" && value !== (value | 0));

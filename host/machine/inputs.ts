@@ -7,18 +7,18 @@ import { handlerOf, isPromise, type Machine, type MaybePromise } from "./machine
 import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
 import { validateWithZod } from "./zod.js";
 
-/** A long array can have an issue for each item. */
+/** The most issues that an InputError lists, because a long array can have one for each item. */
 const MAX_ISSUES = 20;
 const MAX_MESSAGE_LENGTH = 500;
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 /** The codes with which Node refuses an argument, as `new URL` does. */
 const BAD_ARGUMENT = /^ERR_(INVALID_(?!STATE)|OUT_OF_RANGE|ENCODING_)/;
-/** This failure of better-sqlite3 has no code. */
+/** The message of better-sqlite3 for a closed connection. That error has no code. */
 const CLOSED_DATABASE = "The database connection is not open";
 
 /** One reason why a schema has refused an input. */
 export interface InputIssue {
-  /** Such as `input.seats[2]`. */
+  /** The place of the issue, such as `input.seats[2]`. */
   readonly path: string;
   readonly message: string;
 }
@@ -44,7 +44,7 @@ export class SchemaError extends Error {
   override readonly name = "SchemaError";
 }
 
-/** Hears of an error such as "x is not defined". The caller still gets an {@link InputError}, because a retry would not help. */
+/** Called for a schema's bug, such as "x is not defined". The caller gets an {@link InputError}: no retry helps. */
 type BugListener = (description: string, error: unknown) => void;
 
 /**
@@ -71,13 +71,13 @@ export function validateCaller(
   return schema === undefined || caller === undefined ? undefined : validate(schema, caller, undefined, onBug);
 }
 
-/** The only safe way to run a schema: the standard entry of zod loses the rejections of asynchronous checks. */
+/** Runs a schema. This is the only safe way: zod's standard entry loses the rejections of asynchronous checks. */
 export function runSchema(schema: InputSchema<unknown, unknown>, value: unknown): MaybePromise<SchemaResult> {
   const standard = schema["~standard"];
   return standard.vendor === "zod" ? validateWithZod(schema, value) : standard.validate(value);
 }
 
-/** @param name of the command or query; undefined for a caller */
+/** Checks a value with a schema. `name` is that of the command or query; undefined if the value is a caller. */
 function validate(
   schema: InputSchema<unknown, unknown>,
   value: unknown,
@@ -103,7 +103,7 @@ function validate(
 }
 
 /**
- * A synchronous schema mostly throws because of its input, as `BigInt(text)` does. Errors of the system and of drivers have codes.
+ * Tells whether a schema threw because of its input, as `BigInt(text)` does. System and driver errors have codes.
  * @returns the message for the caller; undefined if the schema has failed by itself
  */
 function refusalIn(error: unknown): string | undefined {

@@ -6,7 +6,7 @@ const BASE64 = new TextEncoder().encode("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklm
 const PADDING = 0x3d;
 const textDecoder = new TextDecoder();
 
-/** @param value plain data. `undefined` gives `null` */
+/** Encodes plain data as JSON. `undefined` gives `null`. */
 export function encodeJson(value: unknown): string {
   // A replacer would slow every value down.
   return JSON.stringify(toJson(value)) ?? "null";

@@ -47,7 +47,7 @@ export type Due<State> = Readonly<Record<string, Handlers<State>["due"]>>;
 /** The tag functions of a machine, by the name of a command or a query. */
 export type Tags = Readonly<Record<string, Handlers<unknown>["tags"]>>;
 
-/** Any name. The intersection keeps the names with a schema from merging into `string`. */
+/** Any handler's name. The intersection keeps the names with a schema from merging into `string`. */
 type NameIn<I> = keyof I | (string & {});
 /** The handlers in a definition with the schemas `I` of its inputs, and `S` of its callers. */
 export type CommandsFor<State, I, S = undefined> = {
@@ -97,9 +97,9 @@ type ResultIn<C, Name> = Name extends keyof C
 
 /** The fields that the definitions of all kinds share. */
 export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema> {
-  /** Members with another name refuse each other. */
+  /** The machine's name. Members whose machines have different names refuse each other. */
   readonly name: string;
-  /** A whole number from 1 on; default 1. The cluster moves to a higher version when all members have it. */
+  /** The version, a whole number from 1 on; default 1. The cluster moves to a higher one when all members have it. */
   readonly version?: number;
   /**
    * The machine of the version before. It runs until the cluster moves to this version, and for the older part of the
@@ -116,22 +116,22 @@ export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema
   readonly due?: Due<State>;
 }
 
-/** A definition that has been checked. It holds no state, so any number of replicas can share it. */
+/** A machine's definition that has been checked. It holds no state, so any number of replicas can share it. */
 export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State>, Caller = unknown> {
   readonly name: string;
-  /** Part of the name as far as members are concerned, such as the hash of a `.wasm` file. */
+  /** A text that members compare together with the machine's name, such as the hash of a `.wasm` file. */
   readonly fingerprint?: string;
   /** Names the exact code of this version. Neither other code of the version nor a later version may then stand in for it. */
   readonly codeDigest?: string;
-  /** The digest of the bundle from which it was loaded. */
+  /** The digest of the bundle from which the machine was loaded. */
   readonly bundle?: string;
-  /** Whether its state is in a store of its own. */
+  /** Whether the machine keeps its state in a store of its own, such as a database. */
   readonly isDurable?: boolean;
-  /** Whether a command that throws changes nothing. Its store has `CommandIsolation`. */
+  /** Whether a command that throws changes nothing. The machine's store then has `CommandIsolation`. */
   readonly isAtomic?: boolean;
   /** Set for a strict SQLite machine. The names of the tables that may differ are sorted, and in lower case. */
   readonly strict?: { readonly except: readonly string[] } | undefined;
-  /** Set for a SQLite machine with the option `migrations`. */
+  /** The list of migrations. Set only for a SQLite machine with the option `migrations`. */
   readonly migrations?: Migrations | undefined;
   /** Set with `migrations`: whether the scripts after a version must run one by one. Version 0 is a new database. */
   readonly needsSteps?: ((fromVersion: number) => boolean) | undefined;
@@ -148,7 +148,7 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   /** Draws an input for each command and query. `simulate` uses these unless it is given its own. */
   readonly generate?: Readonly<Record<string, (random: { below(bound: number): number; float(): number }) => unknown>>;
   /**
-   * Called when a cluster is bootstrapped with this version.
+   * Makes the first state when a cluster is bootstrapped with this version.
    * @returns the state from then on
    */
   initial?(state: State): MaybePromise<State>;
@@ -163,9 +163,9 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
 }
 
 export interface Digest {
-  /** Only digests of the same method can be compared. Empty for the application's own function. */
+  /** Names how the digest is computed; empty for the application's own function. Only equal methods compare. */
   readonly method: string;
-  /** See `DurableDefinition.digest`. */
+  /** Reads the store's contents in a form that is equal on all members. See `DurableDefinition.digest`. */
   read(store: unknown, resume: () => void): unknown;
 }
 
@@ -174,7 +174,7 @@ export interface StoreEnvironment {
   readonly id: number;
   /** Creates a directory for the store's own files and returns its path; undefined if the replica lives in memory. */
   directory(): Promise<string | undefined>;
-  /** For long work. */
+  /** Divides long work into time slices, so that other work can run between them. */
   readonly slicer: TimeSlicer;
   /** Whether the member has a log, which can fill an empty store again. */
   readonly hasLog?: boolean | undefined;
@@ -196,13 +196,13 @@ export interface StateStore<State = unknown> {
   /** The state as a stream. No command runs until the stream has ended, or `resume` was called. */
   snapshot(resume: () => void): AsyncIterable<Uint8Array>;
   /**
-   * The same as bytes that are equal on all members at one index. Without this method, their states are not compared.
+   * The state as bytes that are equal on all members at one index. Without this method, states are not compared.
    * @param digest for a durable store, that of the active version
    */
   comparedState?(resume: () => void, digest?: Digest): AsyncIterable<Uint8Array>;
-  /** Takes its place beside members of 0.2.0, if that release compared other bytes. */
+  /** Replaces `comparedState` in a cluster with members of 0.2.0, if that release compared other bytes. */
   formerComparedState?(resume: () => void): AsyncIterable<Uint8Array>;
-  /** About the bytes that the last comparison has read, if it gave only their hash. */
+  /** Roughly how many bytes the last comparison has read, if it gave only their hash. */
   readonly hashedBytes?: number;
   /**
    * Runs a migration, and keeps none of its changes. Without this method, a migration is activated untried.
@@ -216,7 +216,7 @@ export interface StateStore<State = unknown> {
   close?(): MaybePromise<void>;
 }
 
-/** Brings back the state of a rehearsal, after the real migration has failed on it. */
+/** Brings back the state from the time of a migration's dry run, after the real migration has failed. */
 export type Undo = () => Promise<void>;
 
 export interface Durability {
@@ -234,9 +234,10 @@ export interface Durability {
 }
 
 /**
- * For a store with {@link CommandIsolation}. A rehearsal is a migration that is rolled back. "verbatim" is for an entry that members of 0.2.0
- * have applied too: its statements run as they did there. "stepwise" is a migration that runs the scripts of `migrations` one by one, as
- * each rehearsal does. "bootstrap" does so in a new database, and "trial bootstrap" in one that only checks the list.
+ * The kind of a transaction in a store with {@link CommandIsolation}. A rehearsal is a migration that is rolled back.
+ * "verbatim" is for an entry that members of 0.2.0 have applied too: its statements run as they did there. "stepwise"
+ * is a migration that runs the scripts of `migrations` one by one, as each rehearsal does. "bootstrap" does so in a new
+ * database, and "trial bootstrap" in one that only checks the list.
  */
 export type TransactionKind =
   | "command"
@@ -250,21 +251,21 @@ export type TransactionKind =
 export interface CommandIsolation {
   /** Lets the store commit the transactions of `apply` together. They are stored when this resolves. */
   batch<Result>(apply: () => Promise<Result>): Promise<Result>;
-  /** Inside a transaction: it will store nothing but its index. */
+  /** Undoes the running command, so that its transaction stores nothing but its index. */
   undoCommand(): void;
   /** Runs a query, which cannot write. */
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */
   isFirstState(): boolean;
-  /** Has the next start rebuild the store, unless a restoration does so first. */
+  /** Marks the store as malformed, so that the next start rebuilds it, unless a snapshot is restored first. */
   markMalformed(): Promise<void>;
-  /** Has the next restoration keep the present contents in another file. */
+  /** Makes the next restore of a snapshot keep the store's present contents in another file. */
   keepAside(): void;
   /** The database's name and release, such as "SQLite 3.53.0". */
   release(): string;
 }
 
-/** Names are stored with a length of one byte. */
+/** The longest name of a handler, because names are stored with a length of one byte. */
 const MAX_NAME_BYTES = 255;
 const MAX_VERSION = 0xffffffff;
 const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "caller", "due", "tags"];
@@ -315,16 +316,13 @@ export function checkDefinition<C, Q, State>(
   return { name, version, previous, commands, queries, inputs, caller, due, tags };
 }
 
-/** @throws {TypeError} */
+/** Throws a TypeError unless the value is a machine, as `defineMachine` and the like return. */
 export function expectMachine(what: string, value: unknown): void {
   if (typeof (value as Partial<Machine> | undefined)?.openStore === "function") return;
   throw new TypeError(`${what} is ${kindOf(value)}: give a machine, as defineMachine returns it`);
 }
 
-/**
- * A mistyped field would be ignored otherwise.
- * @throws {TypeError}
- */
+/** Throws a TypeError if an object has a field that is not listed. A mistyped field would be ignored otherwise. */
 export function expectKnownFields(what: string, value: object, fields: readonly string[]): void {
   for (const field of Object.keys(value)) {
     if (!fields.includes(field)) throw new TypeError(`${what} has no field ${field}: there are ${fields.join(", ")}`);

@@ -15,12 +15,12 @@ type FieldsOf<T> = T extends ArrayBufferView | ReadonlySet<unknown> | ReadonlyMa
       : keyof T
     : never;
 
-/** The same for an object, or for the items of a `Map` or an array. */
+/** The fixed names of the fields of an object, or of the items of a `Map` or an array. */
 type InnerFieldsOf<T> = T extends ReadonlyMap<unknown, infer Item> | readonly (infer Item)[]
   ? FieldsOf<Item>
   : FieldsOf<T>;
 
-/** The fields that are new, or whose objects have a new field. */
+/** The fields that `Initial` has beyond `State`, or whose objects have such a field. */
 type NewKeys<State, Initial> = {
   [Key in keyof Initial]-?: Key extends keyof State
     ? [InnerFieldsOf<State[Key]>] extends [never]

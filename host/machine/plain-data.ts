@@ -2,9 +2,9 @@
 
 const PLAIN = "objects, arrays, Map, Set, Date, Uint8Array, strings, numbers, bigint, booleans, null and undefined";
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
-/** Steps at the start and the end of a path that an error shows. */
+/** How many steps an error shows at the start and at the end of a long path. */
 const PATH_ENDS = 8;
-/** Values that are checked between two pauses. */
+/** The number of values that are checked between two pauses. */
 const VALUES_PER_STEP = 1024;
 
 export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
@@ -24,9 +24,9 @@ export class DataError extends TypeError {
 export interface WalkOptions {
   /** The subject of an error, such as `command "transfer"`. */
   readonly subject: string;
-  /** The first step of a path. */
+  /** The first step of the path in an error, such as "input". */
   readonly root: string;
-  /** The value is a state: its copy must also behave alike, so Buffers, getters and hidden properties are refused. */
+  /** Whether the value is a state. A copy must behave alike, so Buffers, getters and hidden fields are refused. */
   readonly isState: boolean;
   /**
    * Called for each object.
@@ -43,7 +43,7 @@ interface Level {
 }
 
 /**
- * Checks a value and everything in it, without recursion. It yields now and then.
+ * Checks that a value and everything in it is plain data, without recursion. It yields now and then.
  * @throws {DataError}
  */
 export function* walk(root: unknown, options: WalkOptions): Generator<undefined, void> {
@@ -71,7 +71,7 @@ export function isPlainData(value: unknown, maxDepth: number, maxObjects: number
   return spend(value, maxDepth, maxObjects) >= 0;
 }
 
-/** @returns the budget that is left after one for each object; negative if a value is refused */
+/** Checks a value recursively, at a cost of 1 for each object. Returns the budget left; negative if refused. */
 function spend(value: unknown, levels: number, budget: number): number {
   if (typeof value !== "object" || value === null) return isScalar(value) ? budget : -1;
   const kind = dataKindOf(value);
@@ -156,7 +156,7 @@ function itemsOfMap(map: Map<unknown, unknown>): unknown[] {
 
 const HOLE = Symbol("hole");
 
-/** @returns what is wrong with the value itself */
+/** Checks one value, without its contents. Returns what is wrong with it, if anything. */
 function visit(value: unknown, levels: Level[], options: WalkOptions): string | undefined {
   if (value === HOLE) return "a hole in an array";
   if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
@@ -189,10 +189,7 @@ function checkBehaviour(value: object, kind: DataKind): string | undefined {
   return undefined;
 }
 
-/**
- * Only the string keys of an object and the items of a collection are encoded.
- * The keys of a long array are not listed, because that would block the process.
- */
+/** Refuses keys that would not be encoded. A long array's keys are not listed, as that would block the process. */
 function checkKeys(value: object, kind: DataKind): string | undefined {
   if (kind === "Object")
     return Object.getOwnPropertySymbols(value).length > 0 ? "an object with a symbol as a key" : undefined;

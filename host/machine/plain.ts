@@ -22,9 +22,9 @@ import type { WithNewFields } from "./new-fields.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 
-/** Frames are joined to pieces of this size. */
+/** The frames of a snapshot are joined into pieces of this size. */
 const PIECE_BYTES = 256 << 10;
-/** A hashed word has two characters of a text. */
+/** The characters of a text that one word of a state's hash covers. */
 const BYTES_PER_WORD = 2;
 
 type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
@@ -130,7 +130,7 @@ class PlainStore<State> implements StateStore<State> {
     private readonly heap?: HeapMonitor,
   ) {}
 
-  /** Commands wait only while the state is encoded, not while it is written. Heartbeats continue. */
+  /** Streams the state. Commands wait only while it is encoded, not while it is written. Heartbeats continue. */
   snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
     return this.#encode(resume, true);
   }
@@ -181,7 +181,7 @@ class PlainStore<State> implements StateStore<State> {
   }
 }
 
-/** Empties the list, so that its memory is freed as the pieces are written. */
+/** Joins frames into pieces. It empties the list, so that its memory is freed as the pieces are written. */
 function* joinFrames(frames: Uint8Array[]): Generator<Uint8Array> {
   while (frames.length > 0) {
     let count = 0;

@@ -35,7 +35,7 @@ export type OutputOf<I, Name> = Name extends keyof I
 /** The caller that handlers get from a machine with the schema `S`. */
 export type CallerOf<S> = S extends InputSchema<unknown, infer Output> ? Output : unknown;
 
-/** The caller that calls give to such a machine. It is `unknown` only without a schema. */
+/** The caller that calls give to a machine with the caller's schema `S`. It is `unknown` only without a schema. */
 export type GivenCallerOf<S> = [S] extends [InputSchema<infer Input, unknown>]
   ? unknown extends Input
     ? NonNullable<unknown> | null

@@ -17,14 +17,14 @@ import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } 
 import { sortedItemsOf } from "./equality.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
 
-/** Private. */
+/** The private CBOR tag of a reference to a container. */
 const TAG_REFERENCE = 0x4d52_0002;
 const TAG_SORTED = 0x4d52_0003;
-/** Even, so that a key and its value stay together. */
+/** The most items that one frame adds to a container. It is even, so that a key and its value stay together. */
 const ITEMS_PER_FRAME = 64;
-/** Items of inline containers in one frame. This also bounds the depth of the recursion. */
+/** The most items of inline containers in one frame. This also bounds the depth of the recursion. */
 const INLINE_ITEMS = 512;
-/** A Set has a limit, and growing a large one blocks the process. */
+/** The most objects in one Set of seen objects: a Set has a limit, and growing a large one blocks the process. */
 const OBJECTS_PER_SET = 1 << 20;
 const KINDS = ["Array", "Object", "Map", "Set", "Date", "Uint8Array"] as const;
 /** The kind of an object without a prototype. */
@@ -33,7 +33,7 @@ const SMALL_FRAME_BYTES = 32 << 10;
 const PLAIN = encodeOptions(TYPE_ENCODERS);
 
 /**
- * Checks a state in steps.
+ * Checks in steps that a state is plain data.
  * @returns the objects that occur more than once
  * @throws {DataError}
  */
@@ -64,7 +64,7 @@ export function* checkState(state: unknown, subject: string): Generator<undefine
  */
 export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsKeys = false): Generator<Uint8Array> {
   const sharedIds = new Map<object, number>();
-  /** By id. */
+  /** The containers that have frames of their own, by id. */
   const containers: object[] = [[state]];
   const shortcut = new BasicEncoder(new Uint8Array(SMALL_FRAME_BYTES), shared.size > 0 ? shared : undefined);
   let room = 0;
@@ -105,7 +105,7 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
 }
 
 /**
- * Reads frames until the stream ends.
+ * Decodes a state from its frames, until the stream ends.
  * @param pause called after each frame
  */
 export async function decodeState(reader: ByteReader, pause: () => Promise<void> | undefined): Promise<unknown> {

@@ -22,10 +22,10 @@ const SQLITE_FAILURES: Readonly<Record<number, string>> = {
   15: "PROTOCOL",
   26: "NOTADB",
 };
-/** A full-text index does not match its content, which statements alone can bring about. */
+/** SQLite's code for a full-text index that does not match its content, which statements alone can bring about. */
 const CORRUPT_VTAB = 267;
 
-/** SQLite's messages for those codes. */
+/** Matches SQLite's messages for the codes in {@link SQLITE_FAILURES}. */
 const SQLITE_TEXT = new RegExp(
   [
     "database (\\w+ )?is locked|out of memory|attempt to write a readonly database|interrupted|disk I/O error",
@@ -56,14 +56,14 @@ export class ClosedConnectionError extends TypeError {
   }
 }
 
-/** For an error that has come out of a call of the store. */
+/** Records that an error has come out of a call of the store, and returns it. */
 export function markStoreError<Thrown>(error: Thrown): Thrown {
   if (isObject(error)) origins.set(error, "store");
   return error;
 }
 
 /**
- * For an error that has come out of a handler.
+ * Records that a handler's error is no failure of the store, if its code may come from the command's input.
  * @param input in CBOR, which has each text in one piece
  */
 export function markIfFromInput(error: unknown, input: Uint8Array): void {
@@ -75,7 +75,7 @@ export function markIfFromInput(error: unknown, input: Uint8Array): void {
   if (attempt(error, (value) => fields(value).every(isInInput))) origins.set(error, "caller");
 }
 
-/** By its code alone. Checksums of outcomes depend on this. */
+/** Whether an error is SQLite's, by its code alone. The checksums of outcomes depend on this. */
 export function isSqliteError(error: unknown): boolean {
   return attempt(error, ({ code }) => /^(ERR_)?SQLITE_/.test(String(code))) === true;
 }
@@ -88,7 +88,7 @@ export function isOfClosedConnection(error: unknown): boolean {
   return hasOrigin(error, (value) => value instanceof ClosedConnectionError) || isOfClosedDriver(error);
 }
 
-/** For calls that pass no wrapper, such as a function from `transaction()` of better-sqlite3. */
+/** Whether a driver threw because its connection is closed, in a call that passes no wrapper of the store. */
 export function isOfClosedDriver(error: unknown): boolean {
   return hasOrigin(error, ({ code, constructor: kind, message }) =>
     code === "ERR_INVALID_STATE"
@@ -101,7 +101,7 @@ export function isMalformed(error: unknown): boolean {
   return ["CORRUPT", "NOTADB"].includes(sqliteFailureOf(error) ?? "");
 }
 
-/** A name from {@link SQLITE_FAILURES}. */
+/** The failure of SQLite that an error reports, as a name from {@link SQLITE_FAILURES}; otherwise undefined. */
 export function sqliteFailureOf(error: unknown): string | undefined {
   const failure = attempt(error, failureByCode);
   const isOfStore = isObject(error) && origins.get(error) === "store";
@@ -126,7 +126,7 @@ function hasOrigin(error: unknown, isReal: (error: CodedError) => boolean): bool
   return attempt(error, (value) => origins.get(value) !== "caller" && isError(value) && isReal(value)) === true;
 }
 
-/** Node has three forms: "EIO: i/o error, write", "write EPIPE", and "...: rm returned EISDIR". */
+/** Whether an error has the message that Node gives a failed system call, such as "EIO: i/o error, write". */
 function isOfSystemCall({ code, message, syscall }: CodedError): boolean {
   if (typeof syscall !== "string" || typeof code !== "string" || !CODE.test(code)) return false;
   const has = (part: string) => String(message).includes(part);
@@ -141,7 +141,7 @@ function hasDriverClass(error: object): boolean {
   return attempt(error, () => DRIVER_CLASS.test(Object.getPrototypeOf(error).constructor.name)) === true;
 }
 
-/** @returns undefined if the value is no object, or one of its getters or conversions throws */
+/** Reads from an error safely; undefined if it is no object, or one of its getters or conversions throws. */
 function attempt<Result>(error: unknown, read: (error: CodedError) => Result): Result | undefined {
   try {
     return isObject(error) ? read(error) : undefined;

@@ -8,13 +8,13 @@ import { handlerOf, isPromise, type Machine } from "./machine.js";
 
 export type CallTags = readonly string[] | "everything";
 
-/** The tag function gets these values themselves, so they must be copies. */
+/** A call whose tags are needed. The tag function gets these values themselves, so they must be copies. */
 export interface TaggedCall {
   readonly name: string;
-  /** The output of its schema. */
+  /** The call's input, as its schema has returned it. */
   readonly input: unknown;
   readonly caller?: unknown;
-  /** Set for a command. */
+  /** The result or the error of a command; undefined for a query. */
   readonly outcome?: { readonly result: unknown } | { readonly error: unknown };
 }
 
@@ -36,7 +36,7 @@ export function tagsOf(machine: Machine, call: TaggedCall, onError?: (error: unk
   }
 }
 
-/** A command whose result is not plain data fails after it has taken effect. The copy of an error has no class. */
+/** Whether a failed command was undone. One whose result is not plain data fails after it has taken effect. */
 function isUndone({ isAtomic }: Machine, error: unknown): boolean {
   return isAtomic === true && !(error instanceof Error && error.name === "DataError");
 }

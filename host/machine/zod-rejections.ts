@@ -19,9 +19,9 @@ interface Part extends Fields {
   _getCached?(): { shape: Fields };
 }
 
-/** A getter may make new schemas without end. A larger schema counts as one with the application's code. */
+/** The most parts of a schema that are searched, as a getter may make ever new ones. More count as custom code. */
 const MAX_PARTS = 10_000;
-/** The same limit for a child. It is small, because that search is repeated at each level. */
+/** The most parts of a child schema that are searched. It is small, because the search is repeated at each level. */
 const MAX_CHILD_PARTS = 20;
 /** The kinds of parts that run the application's code. */
 const CUSTOM_KINDS = new Set<unknown>(["custom", "transform", "pipe", "ZodEffects", "ZodLazy"]);
@@ -31,7 +31,7 @@ const OWN_FUNCTIONS = ["fn", "transform"];
 const guarded = new WeakSet<Part>();
 /** The parts whose children are guarded too. */
 const expanded = new WeakSet<Part>();
-/** The clones of a schema share its definition, whose functions need only one wrapper. */
+/** The wrappers made so far. The clones of a schema share its definition, whose functions need only one wrapper. */
 const wrappers = new WeakSet<object>();
 /** The scopes that a synchronous error has ended. A scope is one run of a schema, or the payload that a list of checks shares. */
 const failedScopes = new WeakSet<object>();
@@ -95,7 +95,7 @@ function childrenOf(part: Part): Part[] {
   return found.filter((value): value is Part => definitionOf(value) !== undefined);
 }
 
-/** The part's children follow at its first run, so that a recursive schema is guarded as deep as its inputs go. */
+/** Wraps a part of a schema. Its children follow at its first run, so recursion goes only as deep as the inputs. */
 function guard(part: Part): Part {
   if (guarded.has(part)) return part;
   mark(guarded, part);
@@ -119,7 +119,7 @@ function mark(parts: WeakSet<Part>, part: Part): void {
   trial?.undo.push(() => parts.delete(part));
 }
 
-/** In zod 3, a lazy schema and a getter in a shape make a new child in each run. */
+/** Guards the children that a lazy schema or a getter in a shape makes anew in each run of zod 3. */
 function guardGetters(part: Part): void {
   wrap(part._def, "getter", (call) => guard(call() as Part));
   const cached = part._getCached?.();
@@ -135,7 +135,7 @@ function wrap(owner: Fields | undefined, name: string, around: (call: Call, payl
   trial?.undo.push(() => Reflect.set(owner, name, method));
 }
 
-/** @param payload a check's payload, which is the scope of all checks in its list */
+/** Runs a part of a schema in a new scope. `payload` is a check's, and is the scope of all checks in its list. */
 function runInScope(call: Call, payload: object = NO_SCOPE): unknown {
   const [outer, scope] = [currentScope, {}];
   try {

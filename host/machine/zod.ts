@@ -9,13 +9,13 @@ import { handleLostRejections, hasAsyncFunction, runOnTrial } from "./zod-reject
 
 interface Payload {
   readonly value: unknown;
-  /** They have no messages yet. */
+  /** The issues that zod has found, still without their messages. */
   readonly issues: readonly unknown[];
 }
 
 interface ZodSchema extends InputSchema<unknown, unknown> {
   safeParseAsync?(value: unknown): Promise<{ data?: unknown; error?: { issues: readonly SchemaIssue[] } }>;
-  /** From zod 4 on. Only this entry allows asynchronous checks, and stays synchronous without them. */
+  /** The internal entry of zod 4. Only this one allows asynchronous checks, and stays synchronous without them. */
   readonly _zod?: { run?(payload: Payload, context: { async: true }): MaybePromise<Payload> };
 }
 

@@ -16,9 +16,9 @@ import { findPackage, mapSubpath, packageNameOf, readPackage } from "./packages.
 import { holds, parentsOf, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
 import { findWarnings, isOwnSource, type Warning } from "./warnings.js";
 
-/** A member holds a bundle in memory while it checks and stores it. */
+/** The most bytes of included files, because a member holds a bundle in memory while it checks and stores it. */
 const MAX_INCLUDED_BYTES = 256 << 20;
-/** File managers leave these on some hosts only. */
+/** Files that are left out of a bundle, because file managers create them on some hosts only. */
 export const FILE_MANAGER_FILES = [".DS_Store", "Thumbs.db", "desktop.ini"];
 const LIBRARY = /^metalraft(\/|$)/;
 const NATIVE_LOADERS =
@@ -27,26 +27,26 @@ const NATIVE_LOADERS =
 export interface BuildOptions {
   /** The module that exports the machine. */
   readonly entry: string;
-  /** Files and directories. */
+  /** The files and directories to include in the bundle. */
   readonly include: readonly string[];
-  /** Packages that stay outside, besides the usual ones. */
+  /** Packages that stay outside the bundle, in addition to the default ones. */
   readonly external: readonly string[];
 }
 
 export interface Build {
   readonly bundle: Bundle;
-  /** The packages that stay outside, without Node's own modules. */
+  /** The packages that stay outside the bundle, without Node's own modules. */
   readonly external: readonly string[];
   readonly warnings: readonly Warning[];
 }
 
-/** The specifiers that stay outside, without Node's own modules. */
+/** The imports that stay outside the bundle, without Node's own modules. */
 interface Externals {
   readonly required: Set<string>;
   readonly imported: Set<string>;
 }
 
-/** @throws {BundleError} */
+/** Builds a bundle in memory with the application's esbuild. Rejects with a {@link BundleError}. */
 export async function buildBundle(options: BuildOptions): Promise<Build> {
   const entry = realPathOf(options.entry);
   const included = [...new Set(options.include.flatMap((path) => [realPathOf(path), linkedPathOf(path, entry)]))];
@@ -104,7 +104,7 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
   return { bundle: bundleOf(files), external: [...external].sort(), warnings };
 }
 
-/** Adds the list of imports after the function, where it moves no line of the source map. */
+/** Adds the list of imports after the bundle's function, where it moves no line of the source map. */
 function withImports(code: string, specifiers: readonly string[], entry: string): string {
   const isModule = /\.m[jt]s$/.test(entry) || nearestPackage(entry)?.["type"] === "module";
   const imports: Imports = { specifiers, isModule };
@@ -112,7 +112,7 @@ function withImports(code: string, specifiers: readonly string[], entry: string)
   return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${code.slice(end)}`;
 }
 
-/** The path "src/../migrations" leads nowhere unless "src" exists, and neither Git nor a manifest keeps an empty directory. */
+/** Placeholder files for the modules' directories: "src/../migrations" needs "src", and a manifest lists only files. */
 function placeholdersFor(root: string, modules: readonly string[], included: readonly string[]): string[] {
   if (included.length === 0) return [];
   return modules

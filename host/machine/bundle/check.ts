@@ -10,12 +10,12 @@ import { loadBundle } from "./load.js";
 
 /** The time in which a worker thread or a timer of the bundle can still fail the check. */
 const GRACE_MS = 2000;
-/** A driver without its binary lists every path that it has tried. */
+/** The length to which an error's text is cut: a driver without its binary lists every path that it has tried. */
 const MAX_REASON_LENGTH = 200;
-/** The codes and messages of Node, of the loaders of native drivers, and of SQLite. Many such errors have no code. */
+/** Matches the errors of Node, native loaders and SQLite that mean a missing database driver. Many have no code. */
 const MISSING_DRIVER = /MODULE_NOT_FOUND|UNKNOWN_BUILTIN|DLOPEN|NODE_MODULE_VERSION|bindings file|native (build|bind)/;
 const MISSING_FILE = /ENOENT|EACCES|no such file|unable to open database|directory does not exist|could not be found/i;
-/** The errors of JavaScript and SQLite that no variable can mend. */
+/** Matches the errors of JavaScript and SQLite that a missing environment variable cannot explain. */
 const TYPO = /is not a (function|constructor)|syntax error|no such (table|column)/;
 
 export interface CheckRequest {
@@ -27,7 +27,7 @@ export interface CheckRequest {
   readonly report: string;
 }
 
-/** `openFailure` says why the database could not be opened. Members may have the driver, file or variable that it needs. */
+/** The result of checking a bundle. `openFailure` is why the database did not open here; on a member, it may. */
 export type CheckReport =
   | { readonly name: string; readonly version: number; readonly isWasm: boolean; readonly openFailure?: string }
   | { readonly failure: string; readonly code?: string | undefined; readonly step?: Step | undefined };
@@ -56,7 +56,7 @@ function lacksDriverOrFile(error: unknown): boolean {
   return MISSING_DRIVER.test(text) || MISSING_FILE.test(text);
 }
 
-/** Records the reads of unset variables. No search of the code could know all the ways to spell such a read. */
+/** Records the reads of unset environment variables. No search of the code could find all such reads. */
 function watchEnvironment(): void {
   const noted = (name: string | symbol) => {
     if (typeof name === "string" && !environment[name]) unsetReads.add(name);
@@ -75,7 +75,7 @@ function watchEnvironment(): void {
   syncBuiltinESMExports();
 }
 
-/** The unset variables that may explain an error, as in a build stage without secrets. */
+/** The unset environment variables that may explain an error, as in a build stage without secrets. */
 function missingVariables(error: unknown): string[] {
   const text = describeError(error);
   if (error instanceof ReferenceError || TYPO.test(`${codeOf(error)} ${text}`)) return [];
@@ -99,7 +99,7 @@ function settled(workers: readonly Promise<unknown>[]): Promise<unknown> {
   });
 }
 
-/** @returns the report for a bundle that has loaded */
+/** Runs the `initial` of a loaded bundle in a scratch database, if it has one, and returns the report. */
 async function tryInitial(machine: Machine): Promise<CheckReport> {
   const { codeDigest, fingerprint, name, version } = machine;
   const passed = { name, version, isWasm: (fingerprint ?? codeDigest) !== undefined };

@@ -22,16 +22,16 @@ import { replaceFileWith } from "../../storage/fs/replace-file.js";
 export const MANIFEST = "bundle.json";
 export const CODE = "machine.cjs";
 export const INCLUDED = "files";
-/** All names in the top directory. */
+/** All names in a bundle's top directory. */
 export const BUNDLE_ENTRIES = [MANIFEST, INCLUDED, `${CODE}.map`, CODE];
 
 const FORMAT = 1;
-/** A digest tells one application's builds apart. It is no signature. */
+/** The length of a bundle's digest, in hex digits. It tells one application's builds apart, and is no signature. */
 const DIGEST_LENGTH = 16;
 
 export interface Bundle {
   readonly digest: string;
-  /** By their paths within the bundle, with forward slashes. */
+  /** The contents of the files, by their paths within the bundle, with forward slashes. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -58,7 +58,7 @@ export function isDigest(name: string): boolean {
 }
 
 /**
- * Reads and checks all files.
+ * Reads all files of a bundle, and checks them against its manifest.
  * @throws {BundleError} that names the first missing or damaged file
  */
 export async function readBundle(directory: string): Promise<Bundle> {

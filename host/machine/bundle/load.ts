@@ -24,7 +24,7 @@ interface Outside {
   meta(path: string): { url: string; filename: string; dirname: string; resolve(specifier: string): string };
 }
 
-/** The property `imports` of that function: the outside modules that the code imports. They are loaded before it runs. */
+/** The property `imports` of the function in machine.cjs: the outside modules to load before the code runs. */
 export interface Imports {
   readonly specifiers: readonly string[];
   /** Whether the sources are ES modules. Otherwise, the application's compiler may have turned each `import` into a `require`. */
@@ -34,7 +34,7 @@ export interface Imports {
 const KEEP_HINT =
   "That bundle runs until the next one is active. Bring back the environment variable or package that it needs, and keep it for one more release";
 const LIBRARY = ["metalraft", "metalraft/replica"];
-/** A machine must come from the copy of this library that runs it. In a bundled server, no other copy may be installed. */
+/** The library's exports that a bundle gets from the copy that runs it. A bundled server may have no other copy. */
 const DEFINITIONS = {
   DataError,
   InputError,
@@ -49,7 +49,7 @@ const DEFINITIONS = {
 export interface LoadOptions {
   /** A directory of the application, from which its packages are found. */
   readonly application: string;
-  /** See {@link findMachine}. */
+  /** The machine's name, if the bundle exports several. See {@link findMachine}. */
   readonly name?: string | undefined;
   /** Set for the bundle of an earlier release, which the application's present environment may no longer suit. */
   readonly isEarlier?: boolean | undefined;
@@ -92,7 +92,7 @@ export async function runBundle({ digest, files }: Bundle, directory: string, op
   }
 }
 
-/** @param name of several exported machines, the newest version of this one is taken */
+/** Finds the machine among a module's exports. Of several, it takes the newest version of the one called `name`. */
 export function findMachine(module: Readonly<Record<string, unknown>>, name?: string): Machine | undefined {
   const machines = [module["machine"], module["default"], ...Object.values({ ...Object(module["default"]), ...module })]
     .filter((value): value is Machine => typeof Object(value).openStore === "function")
@@ -100,7 +100,7 @@ export function findMachine(module: Readonly<Record<string, unknown>>, name?: st
   return machines.find((each) => each.name === name) ?? machines[0];
 }
 
-/** @param entryPoints those of this package that the code imports */
+/** Runs a bundle's code, and returns its exports. `entryPoints` are those of this package that it imports. */
 async function run(
   directory: string,
   application: string,
@@ -144,7 +144,7 @@ function compile(path: string): { (outside: Outside): Promise<Record<string, unk
   return require(file);
 }
 
-/** A failure counts only when the code reaches that import, which may be optional. */
+/** Loads a bundle's outside modules. A failure is thrown only when the code reaches that import: it may be optional. */
 async function preload(
   packages: ApplicationPackages,
   { isModule, specifiers }: Imports = { specifiers: [], isModule: false },

@@ -11,7 +11,7 @@ import { codeOf } from "../../base/fs-errors.js";
 
 export type ImportKind = "import" | "require";
 
-/** "@scope/name" of "@scope/name/file.js". */
+/** The package's name in an import specifier: "@scope/name" for "@scope/name/file.js". */
 export function packageNameOf(specifier: string): string {
   return /^(@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
 }

@@ -16,12 +16,12 @@ const ADVICE = {
     "locate them from import.meta.dirname, and add them with --include",
 };
 
-/** @param name as users write it. Its last word is part of the name for `--allow`, and so must not change */
+/** A pattern that finds a risky read. The last word of `name` is part of the name for `--allow`: never change it. */
 type Rule = readonly [kind: keyof typeof ADVICE, name: string, pattern: RegExp];
 
 const CRYPTO = ["randomUUID", "randomBytes", "randomInt", "randomFill", "randomFillSync", "getRandomValues"];
 
-/** For qualified names. A pattern without parentheses also finds a function that is only passed on. */
+/** The rules for qualified names in code. A pattern without parentheses also finds a function that is passed on. */
 const CODE_RULES: readonly Rule[] = [
   ["clock", "new Date()", /^new Date\(\)$/],
   ["clock", "Date()", /^Date\(\.*\)$/],
@@ -62,23 +62,24 @@ const SQL_RULES: readonly Rule[] = [
   ["random", "SQL's random()", sql(String.raw`random\s*\(\s*\)|randomblob\s*\(`)],
 ];
 const QUOTED_OR_COMMENT = new RegExp(`'[^']*'|"[^"]*"|${COMMENT.source}`, "g");
-/** In SQL, only these words can stand before an expression. After any other, as in "Invalid date ()", it is prose. */
+/** The words that can stand before an expression in SQL. After any other, as in "Invalid date ()", it is prose. */
 const BEFORE_EXPRESSION =
   "all|and|as|between|by|case|default|distinct|else|from|glob|having|in|is|like|limit|match|not|offset|on|or|regexp|" +
   "returning|select|then|when|where";
 const AFTER_OTHER_WORD = new RegExp(String.raw`(?<=\b(?!(${BEFORE_EXPRESSION})\b)[a-z]\w*\s+)`, "iy");
-/** Prose puts a space before a parenthesis, so such a call counts only in a text with a keyword. */
+/** Matches a SQL call with a space before its parenthesis. It may be prose, so it counts only beside a keyword. */
 const SPACED_CALL = /^(date|time|random)\s+\((?!\s*['"])/i;
 const SQL_KEYWORD = /\b(select|insert|update|default|values|where|order\s+by)\b/i;
 
 export interface Read {
   readonly name: string;
   readonly advice: string;
-  /** In the source file, from 1 on. */
+  /** The line of the read in the source file, from 1 on. */
   readonly line: number | undefined;
 }
 
 /**
+ * Finds the reads of clocks, random numbers and files in the application's code.
  * @param code the application's own modules as one ES module, which imports the packages
  * @param paths the module that each line of the code comes from
  * @throws {SyntaxError}
@@ -132,7 +133,7 @@ function fixedPathOf(tree: SyntaxTree, argument: AnyNode | undefined): string {
   return (first && textOf(tree.resolve(first))) ?? "";
 }
 
-/** Any string may be SQL. A template or a concatenation is searched whole, with "?" for each computed part. */
+/** Finds reads in a string, which may be SQL. A template or a concatenation is searched whole, with "?" for gaps. */
 function readsInString(node: AnyNode, parent: AnyNode | undefined) {
   if (parent?.type === "TemplateLiteral" || (parent?.type === "BinaryExpression" && parent.operator === "+")) return [];
   let text = "";

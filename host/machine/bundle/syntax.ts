@@ -2,9 +2,9 @@
 
 import { type AnyNode, analyze, fullAncestor, parse, type Variable } from "#included/javascript-parser";
 
-/** Variables may refer to each other in a circle. */
+/** The depth to which a name is traced through variables, which may refer to each other in a cycle. */
 const MAX_DEPTH = 20;
-/** esbuild renames `require`, and compilers wrap its result. */
+/** Matches the names of `require` in built code, where esbuild renames it. */
 const REQUIRE = /^(__)?require\d*$/;
 const INTEROP = /^(__importDefault|__importStar|__toESM|_interopRequire)/;
 const GLOBAL_OBJECTS = ["globalThis", "global", "self", "window"];
@@ -12,12 +12,12 @@ const GLOBAL_OBJECTS = ["globalThis", "global", "self", "window"];
 export class SyntaxTree {
   /** Every node with its parent. Destructuring, as in `const { now } = Date`, adds a node for `Date.now`. */
   readonly nodes = new Map<AnyNode, AnyNode | undefined>();
-  /** By identifier. A global has no variable. */
+  /** The variable that each identifier refers to; null for a global. */
   readonly #variables: Map<object, Variable | null>;
   /** The last value that the code assigns to each variable. */
   readonly #values = new Map<Variable, AnyNode>();
 
-  /** @throws {SyntaxError} */
+  /** Parses a module. Throws a SyntaxError if it is malformed. */
   constructor(code: string) {
     const program = parse(code, { ecmaVersion: "latest", sourceType: "module", locations: true, ranges: true });
     const options = { ecmaVersion: 2022, sourceType: "module", ignoreEval: true } as const;

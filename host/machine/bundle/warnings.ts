@@ -14,7 +14,7 @@ import { packageNameOf } from "./packages.js";
 import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
 import { type Read, readsInCode, readsInSql } from "./reads.js";
 
-/** esbuild renames each `require` that it cannot follow. A call with a literal loads an optional package that is not installed. */
+/** Matches a `require` of a computed name, which esbuild renames. One with a literal is for an optional package. */
 const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
 const COMPUTED_IMPORT = /(?<![\w$.#"'`]|async )import\((?!"[^"]*"[,)]|[^()]*\) \{)/;
 const OWN_DIRECTORY = /\b__meta\d*\.(url|dirname|filename|resolve)\b/;
@@ -33,7 +33,7 @@ export interface BuiltCode {
   readonly root: string;
   readonly entry: string;
   readonly code: string;
-  /** By their paths within the root. */
+  /** The modules that esbuild has read, by their paths within the root. */
   readonly modules: Esbuild.Metafile["inputs"];
   /** The absolute paths of the included files. */
   readonly included: readonly string[];
@@ -79,7 +79,7 @@ function linesOf(code: string, modules: BuiltCode["modules"]): { line: string; p
   });
 }
 
-/** Builds the application's own modules once more. That removes types and unused code, but keeps other imports. */
+/** Warns of risky reads in the application's own modules. It builds them again, to drop types and unused code. */
 async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readonly string[]): Promise<Warning[]> {
   const { entry, modules, root } = built;
   const keepImport = ({ importer, kind, path }: Esbuild.OnResolveArgs) => {
@@ -106,7 +106,7 @@ async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readon
   return own.flatMap((path) => describeReads(path, readsOf(path)));
 }
 
-/** One warning for each function in a file. Allowing it hides neither other functions nor other files. */
+/** One warning for each risky function that a file uses. Allowing one hides neither other functions nor files. */
 function describeReads(path: string, reads: readonly Read[]): Warning[] {
   return [...new Map(reads.map(({ advice, name }) => [name, advice]))].map(([name, advice]) => {
     const lines = new Set(reads.flatMap((read) => (read.name === name ? (read.line ?? []) : [])));
@@ -171,7 +171,7 @@ function checkSource({ included, root }: BuiltCode, path: string): Warning[] {
   return [...classes, ...files, ...migrations];
 }
 
-/** Node runs an included script from the data directory, and looks for its packages from there. One warning covers a directory. */
+/** Warns of included scripts that import packages, which Node would seek from the data directory. One a directory. */
 async function checkScripts(esbuild: typeof Esbuild, root: string, scripts: readonly string[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const script of scripts) {

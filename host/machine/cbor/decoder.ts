@@ -24,13 +24,13 @@ import {
 export const UNSUPPORTED = Symbol("unsupported");
 
 const MAX_DEPTH = 64;
-/** The length of an array is only a claim until its items have been read. */
+/** The most items that are allocated in advance: an array's length is only a claim until they have been read. */
 const MAX_PREALLOCATED_ITEMS = 1024;
 const MAX_BIGINT_BYTES = 32;
 const CACHED_KEYS = 1024;
 const textDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const float = new DataView(new ArrayBuffer(8));
-/** Recent short ASCII keys by a hash. The engine looks a new string up before it can name a property. */
+/** A cache of recent short ASCII keys, by a hash. The engine must intern each new string that names a property. */
 const recentKeys = new Array<string>(CACHED_KEYS).fill("");
 
 class Decoder {
@@ -154,7 +154,7 @@ class Decoder {
     return this.at + count <= this.bytes.length;
   }
 
-  /** Zeros after the end, which {@link decodeDirectly} notices. */
+  /** Reads the next byte. Past the end it gives 0, and {@link decodeDirectly} notices the overrun. */
   #byte(): number {
     return this.bytes[this.at++] ?? 0;
   }
@@ -168,7 +168,7 @@ export function decodeDirectly(given: Uint8Array): unknown {
   return decoder.at === bytes.length ? value : UNSUPPORTED;
 }
 
-/** Seconds with a fraction are not exact. */
+/** Makes a Date from seconds since 1970. It rounds to whole ms, because a fraction of a second is not exact. */
 export function dateOf(seconds: number): Date {
   return new Date(Math.round(seconds * 1000));
 }

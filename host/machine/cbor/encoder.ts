@@ -26,10 +26,10 @@ import {
 const BASIC_DEPTH = 16;
 const MAX_DEPTH = 64;
 const INITIAL_BYTES = 4096;
-/** A larger buffer is not kept for the next value. */
+/** The largest buffer that the encoder keeps for the next value. */
 const MAX_KEPT_BYTES = 1 << 20;
 const MAX_HEAD_BYTES = 9;
-/** Of UTF-8, for one unit of a string. */
+/** The most bytes of UTF-8 that one UTF-16 code unit of a string can take. */
 const MAX_BYTES_PER_UNIT = 3;
 const textEncoder = new TextEncoder();
 const float = new DataView(new ArrayBuffer(8));
@@ -48,18 +48,18 @@ export class BasicEncoder {
     private readonly excluded?: ReadonlySet<object>,
   ) {}
 
-  /** @returns bytes that are valid until the next call; undefined for a value that is not supported */
+  /** Encodes a value. The bytes are valid until the next call; undefined if the value is not supported. */
   encode(value: unknown): Uint8Array | undefined {
     this.end = 0;
     return this.value(value, 0) ? this.bytes.subarray(0, this.end) : undefined;
   }
 
-  /** Encodes a value that is not basic. */
+  /** Encodes a value that the basic encoder does not support. Returns false unless a subclass overrides it. */
   protected other(_value: unknown, _depth: number): boolean {
     return false;
   }
 
-  /** Makes room for further bytes, which the buffer lacks. */
+  /** Grows the buffer by at least this many bytes. Returns false unless a subclass overrides it. */
   protected grow(_count: number): boolean {
     return false;
   }
@@ -82,7 +82,7 @@ export class BasicEncoder {
     return this.fixed(type | (ONE_BYTE + width), argument, 1 << width);
   }
 
-  /** A first byte, and an unsigned number in `count` bytes. */
+  /** Writes a first byte, and then an unsigned number in `count` bytes. */
   protected fixed(first: number, argument: number, count: number): boolean {
     if (!this.reserve(1 + count)) return false;
     const { bytes, end } = this;
@@ -124,7 +124,7 @@ export class BasicEncoder {
     return fitsFloat32(value) ? this.other(value, 0) : this.float64(value);
   }
 
-  /** Writes nothing if it fails. */
+  /** Writes an ASCII string. Writes nothing, and returns false, if it is not ASCII or does not fit. */
   #ascii(text: string): boolean {
     const start = this.end;
     const fits = this.head(TEXT, text.length) && this.reserve(text.length) && writeAscii(text, this.bytes, this.end);
@@ -171,7 +171,7 @@ class Encoder extends BasicEncoder {
     return true;
   }
 
-  /** The size of the head depends on that of the text, so the text is written first and then moved. */
+  /** Writes any string as UTF-8. The head's size depends on the text's, so the text is written first and then moved. */
   #utf8(text: string): boolean {
     this.reserve(MAX_HEAD_BYTES + MAX_BYTES_PER_UNIT * text.length);
     const start = this.end + MAX_HEAD_BYTES;
@@ -199,10 +199,10 @@ class Encoder extends BasicEncoder {
   }
 }
 
-/** Undefined while it is in use: a getter of the value may encode another one. */
+/** The encoder to reuse. Undefined while it is in use: a getter of the value may encode another value. */
 let idleEncoder: Encoder | undefined;
 
-/** See {@link BasicEncoder.encode}. */
+/** Encodes a value without cborg. The bytes are valid until the next call; undefined if the value is not supported. */
 export function encodeDirectly(value: unknown): Uint8Array | undefined {
   const encoder = idleEncoder ?? new Encoder(new Uint8Array(INITIAL_BYTES));
   idleEncoder = undefined;
@@ -211,7 +211,7 @@ export function encodeDirectly(value: unknown): Uint8Array | undefined {
   return bytes;
 }
 
-/** @returns false if the text is not ASCII */
+/** Writes a string's characters as bytes. Returns false if the text is not ASCII. */
 function writeAscii(text: string, bytes: Uint8Array, start: number): boolean {
   // Only ASCII fits into a byte for each character.
   if (text.length >= LONG_TEXT)

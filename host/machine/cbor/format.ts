@@ -2,15 +2,15 @@
 
 /** The major types, in the upper three bits of an item's first byte. */
 export const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP, TAG] = [0x00, 0x20, 0x40, 0x60, 0x80, 0xa0, 0xc0];
-/** The lower five bits hold an argument below 24, or say that 1, 2, 4 or 8 bytes with it follow. */
+/** Values of the lower five bits of an item's first byte: its argument follows in 1 byte, or in 8 bytes. */
 export const [ONE_BYTE, EIGHT_BYTES] = [24, 27];
 export const FALSE = 0xf4;
-/** In the order of their codes, from FALSE on. */
+/** CBOR's simple values, in the order of their codes, from FALSE on. */
 export const CONSTANTS: readonly unknown[] = [false, true, null, undefined];
 export const [FLOAT16, FLOAT32, FLOAT64] = [0xf9, 0xfa, 0xfb];
 
 export const Tag = {
-  /** Seconds since 1970. */
+  /** A date, in seconds since 1970. */
   DATE: 1,
   BIGINT: 2,
   NEGATIVE_BIGINT: 3,
@@ -18,7 +18,7 @@ export const Tag = {
   MAP: 259,
   /** JSON in a byte string. It carries a string with half of a surrogate pair, which UTF-8 cannot. */
   JSON: 262,
-  /** Private: an object without a prototype, as a list of pairs. */
+  /** A private tag: an object without a prototype, as a list of pairs. */
   DICTIONARY: 0x4d52_0001,
 } as const;
 

@@ -9,7 +9,7 @@ import { ClosedConnectionError } from "../store-errors.js";
 
 interface ClosedCall {
   readonly error: ClosedConnectionError;
-  /** That of the database, with a final separator. Empty if the call may come from a digest or a handler that a stop has cut off. */
+  /** The database's directory, with a final separator. Empty for a digest, or a handler that a stop has cut off. */
   readonly directory: string;
 }
 
@@ -21,8 +21,8 @@ export function refuseClosedCall(directory: string): never {
 }
 
 /**
- * @returns a function that gives the error of a closed call since now. After an `await`, other replicas of the process may have run, so it
- * then takes the directory in or below which the connection must have been
+ * Returns a function that gives the error of any call on a closed connection from now on. After an `await`, other
+ * replicas of the process may have run, so it then takes the directory in or below which the connection must have been.
  */
 export function watchClosedCalls(): (within?: string) => Error | undefined {
   const earlier = latest;

@@ -16,12 +16,12 @@ import { outline, splitScript } from "./sql-text.js";
 import { canCacheStatements, isCacheable, MAX_STATEMENTS, StatementCache } from "./statement-cache.js";
 import { MENTIONS_STATISTICS, statisticsNotice } from "./statistics.js";
 
-/** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
+/** The key that marks a statement whose methods are already wrapped: a `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
 const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE|pragma_optimize)\b/i;
 /**
- * Any other method of a connection may change how later statements are compiled. Even `createSession` does: without a session,
- * `DELETE FROM t` is compiled to visit no rows.
+ * The methods of a connection that cannot change how later statements are compiled. Any other may. Even `createSession`
+ * does: without a session, `DELETE FROM t` is compiled to visit no rows.
  */
 const NEUTRAL_METHODS = new Set(["constructor", "prepare", "exec", "pragma", "transaction", "location", "close"]);
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
@@ -29,11 +29,11 @@ const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
 export class Connection<Database extends SqliteDatabase> {
   /** The driver's own methods, for the store's statements. */
   readonly raw: Executable;
-  /** Undefined between transactions and queries, when a program may use a connection that it has kept. */
+  /** The running transaction or query. Undefined between them, when a program may use a connection that it kept. */
   scope: Scope | undefined;
   /** Whether SQL reaches the driver unchanged, as in 0.2.0. */
   isVerbatim = false;
-  /** The number of the application's calls, and of those with structural SQL. */
+  /** The number of the application's calls on this connection. */
   calls = 0;
   structuralCalls = 0;
   // These two stay set, because a prepared statement may run again.
@@ -41,13 +41,13 @@ export class Connection<Database extends SqliteDatabase> {
   hasSeenRollback = false;
   /** Whether the statements that `connect` has prepared are wrapped too. */
   isTrackedFromStart = false;
-  /** That of the database, with a final separator. Empty unless the connection serves commands. */
+  /** The database's directory, with a final separator. Empty unless the connection serves commands. */
   directory = "";
   readonly #prepared = new Map<string, Statement>();
   /** Recent SQL that has no keyword of transactions, so {@link nest} leaves it alone. */
   readonly #admitted = new Map<string, Sql>();
   readonly #iterators: Iterator<unknown>[] = [];
-  /** Undefined if the application may have changed the pragma. */
+  /** The value of the pragma `query_only`; undefined if the application may have changed it. */
   #isReadOnly: boolean | undefined = false;
   #isClosed = false;
   /** Whether SQLite may have loaded statistics that a rollback has taken out of the file. */
@@ -134,12 +134,12 @@ export class Connection<Database extends SqliteDatabase> {
     this.#watchSettings();
   }
 
-  /** No statement is cached until the transaction or the query has ended. */
+  /** Stops caching statements until the transaction or the query has ended. */
   suspendCache(): void {
     this.#cache?.suspend();
   }
 
-  /** Changes the pragma only if necessary, because SQLite then compiles all statements again. */
+  /** Sets the pragma `query_only`, but only if it differs, because SQLite then compiles all statements again. */
   setReadOnly(isReadOnly: boolean): void {
     if (isReadOnly !== this.#isReadOnly) this.raw.exec(`PRAGMA query_only = ${Number(isReadOnly)}`);
     this.#isReadOnly = isReadOnly;
@@ -214,7 +214,7 @@ export class Connection<Database extends SqliteDatabase> {
     return this.scope !== undefined && !(this.scope instanceof QueryScope);
   }
 
-  /** A cached statement must not outlive the settings with which it was compiled. */
+  /** Watches the methods that change settings: a cached statement must not outlive those it was compiled with. */
   #watchSettings(): void {
     for (const method of Object.getOwnPropertyNames(Object.getPrototypeOf(this.db))) {
       if (NEUTRAL_METHODS.has(method)) continue;
@@ -280,7 +280,7 @@ export class Connection<Database extends SqliteDatabase> {
     return { text, isStructural: STRUCTURAL.test(text), begins };
   }
 
-  /** Outside of a transaction, each statement of a script is checked by itself. */
+  /** Runs a script. Outside of a transaction, each of its statements is checked by itself. */
   #runScript(script: string, exec: (text: string) => unknown): unknown {
     const parts = script.includes(";") ? splitScript(script).filter((part) => outline(part) !== "") : [];
     let result: unknown;
@@ -333,7 +333,7 @@ export class Connection<Database extends SqliteDatabase> {
     return iterator;
   }
 
-  /** Drivers bind no parameters to these, and a ROLLBACK must also end its savepoint. */
+  /** Wraps a BEGIN, COMMIT or ROLLBACK that was rewritten to use a savepoint. A ROLLBACK must also release it. */
   #trackSavepoint(statement: Statement, text: string): Statement {
     for (const name of ["run", "get", "all"] as const) {
       const call = statement[name];

@@ -12,16 +12,18 @@ import { claimTemporaryDirectory, releaseTemporaryDirectory } from "./temporary-
 import { Transactions } from "./transactions.js";
 import { vacuumIfDue } from "./vacuum.js";
 
-/** A larger database is checked only with each snapshot, so that a restart stays quick. */
+/** The largest database whose integrity is checked at a start. A larger one is checked only with each snapshot. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
-/** A power failure may undo the last transactions. The log still has their commands. On macOS, only a full sync orders a checkpoint. */
+/**
+ * The pragmas of a connection. The log redoes what a power failure undoes. On macOS, a checkpoint needs a full sync.
+ */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA journal_size_limit = ${16 << 20}`;
 /** SQLite's name for a private database that stays in the page cache. Unlike ":memory:", the application cannot create a file with it. */
 const NO_FILE = "";
 
 export class DatabaseFile<Database extends SqliteDatabase> {
   readonly transactions: Transactions;
-  /** The snapshots and digests that share the reader's transaction. */
+  /** The number of snapshots and digests that share the reader's transaction. */
   #pins = 0;
   #isClosed = false;
 
@@ -74,7 +76,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   }
 
   /**
-   * A database for `simulate`. It has no file, and so no snapshots.
+   * Opens a database for `simulate`. It has no file, and so no snapshots.
    * @throws if `connect` needs a real path
    */
   static inMemory<Database extends SqliteDatabase>(
@@ -114,7 +116,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     }
   }
 
-  /** @returns undefined if the reader is not free */
+  /** A view of the database as of now, through the second connection; undefined if that is missing or in use. */
   view(): StoreView<Database> | undefined {
     if (this.reader === undefined || this.#pins > 0) return undefined;
     this.writer.closeIterators();
@@ -139,7 +141,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     await this.handle?.close();
   }
 
-  /** A read transaction keeps later changes out of the file, whichever program checkpoints. */
+  /** Holds a read transaction, which keeps later changes out of the file, whichever program checkpoints. */
   #pin(): void {
     if (this.#pins === 0) {
       this.reader?.reset();
@@ -155,7 +157,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   }
 }
 
-/** A row with the index 0 marks a database that was there before. */
+/** Creates the table of the applied index. A row with the index 0 marks a database that was there before. */
 function addIndexTable(db: SqliteDatabase, hasExisted: boolean): void {
   const isFirstState = hasExisted && selectNumber(db, "SELECT count(*) FROM sqlite_master") > 0;
   db.exec(`BEGIN;

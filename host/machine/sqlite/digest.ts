@@ -8,13 +8,14 @@ import { isStoreFailure } from "../store-errors.js";
 import { type Queryable, type Statement, selectRows } from "./driver.js";
 import { quoteName, quoteText } from "./sql-text.js";
 
-/** Hashed words between two pauses. */
+/** The number of 32-bit words that are hashed between two pauses. */
 const WORDS_PER_STEP = 1 << 12;
-/** Adds nothing to the digest, and lets other work run. */
+/** An empty piece, which adds nothing to the digest, and lets other work run. */
 const PAUSE = new Uint8Array(0);
 /**
- * A virtual table is read through its module, because the layout of its shadow tables depends on SQLite's release. A virtual table without
- * shadow tables, such as `dbstat`, stores nothing in the database.
+ * The query that lists the tables to hash. A virtual table is read through its module, because the layout of its shadow
+ * tables depends on SQLite's release. A virtual table without shadow tables, such as `dbstat`, stores nothing in the
+ * database.
  */
 const TABLES = `WITH listed AS (SELECT * FROM pragma_table_list WHERE schema = 'main')
   SELECT name, type, wr FROM listed t WHERE name NOT GLOB 'sqlite_*' AND name NOT GLOB 'metalraft_*'
@@ -24,11 +25,11 @@ const TABLES = `WITH listed AS (SELECT * FROM pragma_table_list WHERE schema = '
 interface Table {
   readonly name: string;
   readonly type: "table" | "virtual";
-  /** 1 for WITHOUT ROWID. */
+  /** 1 if the table is WITHOUT ROWID. */
   readonly wr: number;
 }
 
-/** @param except names of tables, in lower case */
+/** Yields the digest of all tables, other than those in `except`, whose names are in lower case. */
 export function* digestTables(db: Queryable, except: readonly string[]): Generator<unknown> {
   yield PAUSE;
   for (const table of selectRows<Table>(db, ["name", "type", "wr"], `(${TABLES})`)) {
@@ -72,7 +73,7 @@ function selectAll(db: Queryable, { name, wr }: Table): string {
   return `SELECT ${values.map((value, at) => `${lossless(value)} AS c${at}`)} FROM main.${quoteName(name)}`;
 }
 
-/** Drivers round or refuse integers above 53 bits, and some end a text at its first NUL. */
+/** SQL that reads a column exactly: drivers round or refuse integers above 53 bits, and some end a text at a NUL. */
 function lossless(column: string): string {
   return `CASE typeof(${column}) WHEN 'integer' THEN 'i' || ${column}
     WHEN 'text' THEN iif(instr(${column}, char(0)), 'x' || hex(${column}), 't' || ${column}) ELSE ${column} END`;

@@ -1,11 +1,11 @@
 /** The interface of a SQLite driver, and small queries on it. */
 
-/** The table whose one row has the index of the last entry. */
+/** The table whose one row has the index of the last applied log entry. */
 export const INDEX_TABLE = "metalraft_applied";
 /** The stored index between the transactions that fill a new database. Such a database is deleted when it is opened. */
 export const UNFINISHED = -1;
 
-/** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that is used. */
+/** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that the store uses. */
 export interface SqliteDatabase {
   exec(sql: string): unknown;
   prepare(sql: string): { get(): unknown };

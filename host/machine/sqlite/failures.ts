@@ -21,7 +21,7 @@ export function isFatalIfCaught(db: Queryable, error: unknown): boolean {
   return ["NOMEM", "IOERR", "CORRUPT", "NOTADB"].includes(failure);
 }
 
-/** After a row with the highest id, SQLite reports a table with AUTOINCREMENT like a full disk. */
+/** Whether a table with AUTOINCREMENT has used its highest id, which SQLite reports like a full disk. */
 function hasRunOutOfRowids(db: Queryable): boolean {
   return (
     hasTable(db, "sqlite_sequence") &&

@@ -8,7 +8,7 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { type Queryable, selectNumber } from "./driver.js";
 
-/** A multiple of every page size. */
+/** The size of the pieces in which the database is read: a multiple of every page size. */
 const PIECE_BYTES = 1 << 20;
 const WAL_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
@@ -16,11 +16,11 @@ const FRAME_HEADER_BYTES = 24;
 export interface Image {
   readonly bytes: number;
   readonly pageBytes: number;
-  /** The frames of the write-ahead log that belong to it; 0 if the database's file has them all. */
+  /** The number of write-ahead log frames that belong to the image; 0 if the database's file has all pages. */
   readonly frames: number;
 }
 
-/** The image stays valid as long as a read transaction that began before this call. */
+/** Notes the extent of the database as of now. It stays valid during a read transaction begun before this call. */
 export function captureImage(db: Queryable): Image {
   const row = db.prepare("PRAGMA wal_checkpoint(PASSIVE)").get() as Record<"busy" | "log" | "checkpointed", unknown>;
   if (Number(row.busy) !== 0) throw new Error("another program is checkpointing the database");

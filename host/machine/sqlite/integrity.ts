@@ -8,10 +8,12 @@ const MAX_BLOCKING_BYTES = 2 << 20;
 /** SQLite leaves the page at this offset unused. */
 const LOCK_OFFSET = 2 ** 30;
 const POINTER_MAP_ENTRY_BYTES = 5;
-/** Other findings, such as a violated constraint or a stale full-text index, follow from commands, and are the same on all members. */
+/**
+ * Matches the integrity check's findings that mean damage. Others, such as a violated constraint, all members share.
+ */
 const DAMAGE = /^\*\*\* in database|missing from index|entries in index/;
 
-/** @throws an error of the kind that SQLite throws for a malformed database */
+/** Checks a database for damage. Rejects with an error of the kind that SQLite throws for a malformed database. */
 export async function checkIntegrity(db: SqliteDatabase): Promise<void> {
   const [pages, pageBytes] = [selectNumber(db, "PRAGMA page_count"), selectNumber(db, "PRAGMA page_size")];
   const isLarge = pages * pageBytes > MAX_BLOCKING_BYTES;
@@ -28,7 +30,7 @@ export async function checkIntegrity(db: SqliteDatabase): Promise<void> {
   throw markStoreError(Object.assign(error, { code: "SQLITE_CORRUPT" }));
 }
 
-/** The intact pages of all tables and indexes. Rejects if SQLite was built without `dbstat`. */
+/** Counts the intact pages of all tables and indexes. Rejects if SQLite was built without `dbstat`. */
 async function countTreePages(db: SqliteDatabase): Promise<number> {
   const statement: Statement<{ pagetype: string }> = db.prepare("SELECT pagetype FROM dbstat");
   let count = 0;

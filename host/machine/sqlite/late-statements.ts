@@ -10,9 +10,9 @@ import { realNextTick } from "../../base/fake-timers.js";
 import type { StoreNotice } from "../machine.js";
 import { outline } from "./sql-text.js";
 
-/** Streams and batching loaders call `nextTick` themselves, a few times between two statements. */
+/** The calls of `nextTick` without a statement that end a scope. Streams and loaders take a few between statements. */
 const QUIET_ROUNDS = 32;
-/** Matches an outline, up to the name of the table. */
+/** Matches the outline of a statement that writes, up to the name of the table. */
 const WRITE =
   /^(?:WITH .*? )?((?:(?:INSERT(?: OR \w+)?|REPLACE) INTO|UPDATE(?: OR \w+)?|DELETE FROM|(?:CREATE|ALTER|DROP) (?!TEMP)\w+) [^ ]+)/is;
 const RESOLVED = Promise.resolve();

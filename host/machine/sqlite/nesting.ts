@@ -8,7 +8,7 @@ import { COMMENT, splitScript } from "./sql-text.js";
 export const VACUUM_TABLE = "metalraft_vacuum";
 export const BEGIN = "SAVEPOINT metalraft";
 export const COMMIT = "RELEASE metalraft";
-/** {@link COMMIT} must follow, to end the savepoint. */
+/** The SQL that replaces an application's ROLLBACK. {@link COMMIT} must follow, to end the savepoint. */
 export const ROLLBACK = "ROLLBACK TO metalraft";
 
 export const KEYWORD = /\b(BEGIN|COMMIT|END|ROLLBACK|VACUUM)\b/i;

@@ -9,7 +9,7 @@ export interface OpeningCall {
 }
 
 /**
- * No driver lists its statements, so the methods of its class are wrapped during this synchronous call.
+ * Opens a connection, and records the calls on it, by wrapping the methods of its class meanwhile.
  * @returns the new connection, and the calls on it
  */
 export function observeOpening<Database>(prototype: object, connect: () => Database): [Database, OpeningCall[]] {

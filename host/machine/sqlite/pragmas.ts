@@ -2,7 +2,7 @@
 
 import { type Executable, selectValue } from "./driver.js";
 
-/** The settings of a connection. The other pragmas are actions, or are stored in the file. */
+/** The pragmas that are settings of a connection. The others are actions, or are stored in the file. */
 const SETTINGS =
   `analysis_limit automatic_index busy_timeout cache_size cache_spill cell_size_check checkpoint_fullfsync count_changes
   defer_foreign_keys empty_result_callbacks foreign_keys full_column_names fullfsync ignore_check_constraints journal_mode

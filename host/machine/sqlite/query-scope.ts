@@ -29,7 +29,7 @@ interface ReadOnlyConnection {
 
 export class QueryScope implements Scope {
   #settings: SavedSettings | undefined;
-  /** The last temporary object from before the query. Undefined until the query creates one. */
+  /** The rowid of the last temporary object from before the query. Undefined until the query creates one. */
   #lastEarlier: number | undefined;
 
   constructor(private readonly connection: ReadOnlyConnection) {}
@@ -43,7 +43,7 @@ export class QueryScope implements Scope {
     }
   }
 
-  /** Call this outside of a transaction. */
+  /** Drops the query's temporary tables, and restores its pragmas. Call this outside of a transaction. */
   end(): void {
     if (this.#lastEarlier !== undefined) this.connection.allowingWrites(() => this.#dropTables());
     this.#settings?.restore();
@@ -63,7 +63,7 @@ export class QueryScope implements Scope {
     return connection.allowingWrites(call);
   }
 
-  /** The statement may be the pragma that turns `query_only` off. */
+  /** Runs a statement, and then turns `query_only` on again, because the statement may have turned it off. */
   #stayingReadOnly<Result>(call: () => Result): Result {
     try {
       return call();
@@ -95,7 +95,7 @@ export class QueryScope implements Scope {
   }
 }
 
-/** An index may have the name of a table in another schema. */
+/** The SQL condition for the kind of object that a statement names: an index may share its name with a table. */
 function kindsFor(words: string): string {
   return /^DROP INDEX /i.test(words) ? "type = 'index'" : "type <> 'index'";
 }

@@ -3,15 +3,15 @@
 /** A statement or a script, as the driver gets it. */
 export interface Sql {
   readonly text: string;
-  /** Whether it may change the schema or the connection. A keyword in a text or a comment counts too. */
+  /** Whether the SQL may change the schema or the connection. A keyword in a text or a comment counts too. */
   readonly isStructural: boolean;
-  /** Whether it has a BEGIN that has become a savepoint. */
+  /** Whether the SQL has a BEGIN that has become a savepoint. */
   readonly begins: boolean;
-  /** Set if it is known to be neither structural nor about transactions or savepoints. */
+  /** Set if the SQL is known to be neither structural nor about transactions or savepoints. */
   readonly isOrdinary?: boolean;
 }
 
-/** A transaction or a query. */
+/** A transaction or a query, as the rules that apply to the application's SQL while it runs. */
 export interface Scope {
   /**
    * Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled.

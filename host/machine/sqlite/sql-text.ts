@@ -2,13 +2,13 @@
 
 export const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
 const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
-/** A semicolon, or a part in which a semicolon ends nothing. */
+/** Matches a semicolon, or a quoted text or a comment, in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
 const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
 const TRIGGER = /^CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
-/** Joined with semicolons, the parts are the script again. A trigger with its body is one part. */
+/** Splits a script into statements, which give the script again if joined with semicolons. A trigger is one part. */
 export function splitScript(sql: string): string[] {
   const statements: string[] = [];
   let [start, partStart, isInTrigger] = [0, 0, false];

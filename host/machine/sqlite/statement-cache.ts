@@ -15,34 +15,34 @@
 
 import type { SqliteDatabase, Statement } from "./driver.js";
 
-/** A compiled statement takes a few kilobytes, or some tens of times its text. */
+/** The most statements in the cache. A compiled statement takes a few kilobytes, or some tens of times its text. */
 export const MAX_STATEMENTS = 256;
 const MAX_TEXT_LENGTH = 4096;
 
 const EXECUTIONS = new Set<PropertyKey>(["run", "get", "all"]);
 const CONSTANTS = new Set<PropertyKey>(["database", "reader", "readonly", "source", "sourceSQL"]);
 const MODES = new Set<PropertyKey>(["pluck", "raw", "expand", "safeIntegers", "setReadBigInts", "setReturnArrays"]);
-/** Begins the key of a statement with a mode. The key of any other statement is its text. */
+/** The prefix of the cache key of a statement with a mode, such as `pluck()`. Any other key is the SQL text. */
 const WITH_MODE = "\0";
 const LOAN = Symbol("loan");
 
 interface Shared {
   readonly key: string;
   readonly statement: Statement;
-  /** The handles that have ever had it. A sole one may take it away. */
+  /** The number of handles that have ever used this statement. A sole handle may take it out of the cache. */
   borrowers: number;
-  /** A SQL function may run the same text again. */
+  /** Whether the statement is executing. A SQL function may run the same text again meanwhile. */
   isRunning: boolean;
 }
 
-/** The state of a handle. */
+/** The state of a handle that `prepare` has returned: the cached statement that it borrows, or its own. */
 interface Loan {
   readonly text: string;
   statement: Statement;
-  /** Undefined once the statement is the handle's own. */
+  /** The cached statement that the handle borrows; undefined once it has a statement of its own. */
   shared: Shared | undefined;
   mode?: readonly [method: PropertyKey, args: unknown[]];
-  /** Those of the last execution, which `expandedSQL` shows. */
+  /** The parameters of the last execution, which `expandedSQL` shows. */
   parameters?: unknown[];
 }
 
@@ -64,7 +64,7 @@ export function isCacheable(text: unknown): boolean {
 }
 
 export class StatementCache {
-  /** In the order of their last use. To save work, a use counts only while the cache is full. */
+  /** The cached statements, in the order of their last use. To save work, a use counts only while the cache is full. */
   readonly #entries = new Map<string, Shared>();
   /** A ring of the latest loans since {@link resume}. */
   #loans: Loan[] = [];
@@ -98,7 +98,7 @@ export class StatementCache {
     this.suspend();
   }
 
-  /** Call this outside of a transaction. */
+  /** Caches statements again, unless the cache is disabled. Call this outside of a transaction. */
   resume(): void {
     this.#isSuspended = this.#isDisabled;
     this.#loans = [];
@@ -185,7 +185,7 @@ function invoke(statement: Statement, method: PropertyKey, args: unknown[]): unk
   return Reflect.apply(Object(statement)[method], statement, args);
 }
 
-/** An iterator of `node:sqlite` binds at once, and runs nothing until it is read. */
+/** Binds parameters for `expandedSQL` to show. An iterator of `node:sqlite` binds at once, and runs nothing yet. */
 function showParameters(statement: Statement, parameters: unknown[]): void {
   try {
     statement.iterate?.(...parameters).return?.();

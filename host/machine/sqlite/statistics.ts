@@ -6,7 +6,7 @@
 import type { StoreNotice } from "../machine.js";
 import { outline, splitScript } from "./sql-text.js";
 
-/** SQL without these words changes no statistics. */
+/** Matches the words without which SQL changes no statistics of SQLite. */
 export const MENTIONS_STATISTICS = /\b(ANALYZE|(pragma_)?optimize)\b/i;
 // These match an outline.
 const OPTIMIZE = /^PRAGMA ([^ ]+ \. )?"?optimize\b|\bpragma_optimize\b/i;

@@ -143,7 +143,7 @@ async function withDirectory(directory: string, use: (directory: string) => Prom
   await use(directory).finally(remove);
 }
 
-/** Windows neither deletes nor renames a database that is open. */
+/** Calls `replace`, and explains its failure on Windows, which neither deletes nor renames an open database. */
 async function replacing(path: string, replace: () => Promise<void>): Promise<void> {
   try {
     await replace();

@@ -14,11 +14,14 @@ import { type Executable, selectNumber, selectValue } from "./driver.js";
 import { quoteText } from "./sql-text.js";
 
 const PRAGMA = "PRAGMA temp_store_directory";
-/** The usual directory is small if it cannot hold a copy of the database and this much more. */
+/** The usual temporary directory counts as small unless it can hold a copy of the database and this much more. */
 const SPARE_BYTES = 1 << 30;
 const openDirectories = new Set<string>();
 
-/** @returns whether the connection has lost temporary tables, views or triggers, which SQLite drops when the directory changes */
+/**
+ * Moves SQLite's temporary files to the database's directory, if the usual one is read-only or small.
+ * @returns whether the connection has lost temporary tables, views or triggers, which SQLite drops when the directory changes
+ */
 export function claimTemporaryDirectory(db: Executable, path: string, databaseBytes: number): boolean {
   const directory = resolve(dirname(path));
   openDirectories.add(directory);
@@ -33,7 +36,7 @@ export function claimTemporaryDirectory(db: Executable, path: string, databaseBy
   return hasObjects;
 }
 
-/** Call this before the connection is closed. The directory may be deleted afterwards. */
+/** Stops using a database's directory for temporary files, so it can be deleted. Call this before closing. */
 export function releaseTemporaryDirectory(db: Executable, path: string): void {
   const directory = resolve(dirname(path));
   openDirectories.delete(directory);
@@ -45,7 +48,7 @@ export function releaseTemporaryDirectory(db: Executable, path: string): void {
   }
 }
 
-/** The directory that SQLite uses now; undefined if it has none but the working directory. */
+/** The directory that SQLite uses for temporary files now; undefined if it has none but the working directory. */
 export function temporaryDirectory(db: Executable): string | undefined {
   const chosen = currentDirectory(db) ?? "";
   return isWritableDirectory(chosen) ? chosen : usualDirectory();
@@ -56,7 +59,7 @@ export function freeBytes(path: string): number {
   return bavail * bsize;
 }
 
-/** SQLite's documented order of search. */
+/** The directory that SQLite picks for temporary files by default, by its documented order of search. */
 function usualDirectory(): string | undefined {
   const { SQLITE_TMPDIR = "", TMPDIR = "" } = process.env;
   return (isWindows() ? [tmpdir()] : [SQLITE_TMPDIR, TMPDIR, "/var/tmp", "/usr/tmp", "/tmp"]).find(isWritableDirectory);

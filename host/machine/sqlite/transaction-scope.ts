@@ -18,7 +18,7 @@ const UNDO = "ROLLBACK TO metalraft_entry";
 const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
 
 export class TransactionScope implements Scope {
-  /** Whether the entry is to keep nothing but its index. */
+  /** Whether the command is undone, so that the transaction stores nothing but the entry's index. */
   isUndone = false;
   /** Whether the application has tried to turn foreign keys off, and has dropped a table. */
   wantsKeysOff = false;
@@ -99,13 +99,13 @@ export class TransactionScope implements Scope {
     if (this.wantsKeysOff) checkDrops(this.connection.raw, text);
   }
 
-  /** The index comes first, so every command finds `last_insert_rowid()` and `changes()` at 1. */
+  /** Opens the savepoint and stores the index, so each command finds `last_insert_rowid()` and `changes()` at 1. */
   #enter(): void {
     this.connection.run(SAVEPOINT);
     this.connection.run(STORE_INDEX, this.index);
   }
 
-  /** A statement with the conflict resolution ROLLBACK ends the transaction, and the command may go on. */
+  /** Begins a transaction again after a statement with ON CONFLICT ROLLBACK has ended it, as the command may go on. */
   #rejoin(): void {
     const { connection } = this;
     if (connection.isInTransaction) return;
@@ -117,7 +117,7 @@ export class TransactionScope implements Scope {
     this.#enter();
   }
 
-  /** After a loss, the command sees a wrong state. A transaction that is never committed takes the writes that pass no wrapper. */
+  /** Fails the entry if earlier entries of its batch were lost. A transaction that never commits takes its writes. */
   #checkLoss(): void {
     this.connection.closeIterators();
     if (!this.hasLostEarlier()) return;
@@ -125,7 +125,7 @@ export class TransactionScope implements Scope {
     this.connection.run("BEGIN");
   }
 
-  /** @returns false if the savepoint of the statement does not exist */
+  /** Runs a statement on a savepoint. Returns false if that savepoint does not exist. */
   #ifSavepoint(sql: string): boolean {
     try {
       this.connection.run(sql);

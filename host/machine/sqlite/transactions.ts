@@ -16,7 +16,7 @@ import { migrate } from "./schema/migration.js";
 import { bootstrap, runningScripts, Scripts } from "./schema/scripts.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
 
-/** A ROLLBACK clause would be handled correctly too, at the price of running commands twice. */
+/** A query that counts what keeps entries from sharing a transaction. With ROLLBACK, commands would run twice. */
 const OBSTACLES = `SELECT (SELECT count(*) FROM pragma_database_list WHERE seq > 1) + count(*)
   FROM (SELECT sql FROM sqlite_master UNION ALL SELECT sql FROM sqlite_temp_master)
   WHERE instr(upper(sql), 'DEFERRED') OR instr(upper(sql), 'ROLLBACK') OR upper(sql) GLOB 'CREATE VIRTUAL *'`;
@@ -26,7 +26,7 @@ interface Step {
   readonly apply: () => MaybePromise<void>;
 }
 
-/** The result of the last look at the schema. It holds while both counters stand still. */
+/** Whether entries may share a transaction, as of the last look at the schema. It holds until a counter changes. */
 interface Verdict {
   readonly allowsSharing: boolean;
   readonly structuralCalls: number;
@@ -34,7 +34,7 @@ interface Verdict {
 }
 
 export class Transactions {
-  /** That of the next transaction. */
+  /** The kind of the next transaction. */
   kind: TransactionKind = "command";
   #isSharing = false;
   /** Entries that have run, and are not committed. While there are any, a transaction must be open. */
@@ -65,7 +65,7 @@ export class Transactions {
     }
   }
 
-  /** May call `apply` again after it has rolled back the changes of an earlier call. */
+  /** Runs one entry in a transaction. It may call `apply` again after rolling back the changes of an earlier call. */
   run(index: number, apply: () => MaybePromise<void>): Promise<void> {
     const { kind } = this;
     this.kind = "command";
@@ -76,7 +76,7 @@ export class Transactions {
     return this.#runScripts(step, kind === "stepwise" ? "migration" : kind, new Scripts(this.connection.raw));
   }
 
-  /** The running command will keep none of its changes. */
+  /** Undoes the running command, so that it keeps none of its changes. */
   undoCommand(): void {
     if (this.#scope !== undefined) this.#scope.isUndone = true;
   }
@@ -105,7 +105,7 @@ export class Transactions {
     if (connection.hasSeenVacuum) this.vacuumIfDue();
   }
 
-  /** If an earlier entry fails now, it stays uncommitted, and so the batch fails too. */
+  /** Reruns the uncommitted entries and `last`, each in a transaction. If an earlier one fails, so does the batch. */
   async #repeat(last: Step): Promise<void> {
     for (const step of this.#uncommitted) await this.#runAndCommit(step, "command");
     this.#uncommitted = [];
@@ -163,7 +163,7 @@ export class Transactions {
   }
 
   /**
-   * The shared transaction has ended early, and so does the sharing.
+   * Handles the early end of the shared transaction, and stops the sharing.
    * @returns whether entries were lost. A COMMIT that has passed no wrapper loses none
    */
   #endEarly(): boolean {

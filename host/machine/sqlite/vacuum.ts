@@ -10,14 +10,14 @@ import { VACUUM_TABLE } from "./nesting.js";
 import { quoteName } from "./sql-text.js";
 import { freeBytes, temporaryDirectory } from "./temporary-files.js";
 
-/** VACUUM writes the used pages to a temporary file, and from there to SQLite's write-ahead log. */
+/** The copies of the used pages that VACUUM writes: one to a temporary file, and one to the write-ahead log. */
 const COPIES = 2;
-/** SQLite keeps the rowids that a primary key or an index refers to. It numbers the rows of these tables from 1. */
+/** Lists the tables whose rowids VACUUM may renumber, because no primary key or index refers to them. */
 const UNINDEXED_TABLES = `SELECT name FROM sqlite_master AS t
   WHERE CASE WHEN type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*' THEN
     NOT EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE pk) AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name)) END`;
 
-/** @throws SQLite's error for a full disk, if this member can neither run the VACUUM nor skip it */
+/** Runs a VACUUM that a command has asked for. Throws "disk full" if this member can neither run nor skip it. */
 export function vacuumIfDue(db: Executable, path: string, notice: (notice: StoreNotice) => void): void {
   if (!hasTable(db, VACUUM_TABLE)) return;
   const usedPages = selectNumber(db, "PRAGMA page_count") - selectNumber(db, "PRAGMA freelist_count");
@@ -57,7 +57,7 @@ function tightestPlace(
   return temporary.free - temporary.needed < volume.free - volume.needed ? temporary : volume;
 }
 
-/** The pages of a failed attempt stay in the write-ahead log. */
+/** Truncates the write-ahead log, where the pages of a failed VACUUM would stay. */
 function releaseSpace(db: Executable): void {
   try {
     db.exec("PRAGMA wal_checkpoint(TRUNCATE)");

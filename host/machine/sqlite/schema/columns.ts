@@ -5,7 +5,7 @@ import { type Queryable, selectValue } from "../driver.js";
 
 /** SQLite's messages for a missing table or column, with its name. */
 const NO_SUCH = /(?:no such table:|no such column:|has no column named) (.+?)(?: - should this be|$)/m;
-/** An ORM may wrap the driver's error. */
+/** How many causes of an error are searched, because an ORM may wrap the driver's error. */
 const MAX_CAUSES = 4;
 const COLUMNS = `SELECT json_group_array(json_array(name, json((SELECT json_group_array(c.name) FROM pragma_table_xinfo(t.name) c))))
   FROM sqlite_master t WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'metalraft_*'`;
@@ -17,7 +17,7 @@ export function columnsOf(db: Queryable): Columns {
   return new Map(JSON.parse(String(selectValue(db, COLUMNS))));
 }
 
-/** A column, or a whole table. */
+/** A column, or a whole table, that a database lacks. */
 export interface Missing {
   readonly table: string;
   readonly column?: string;

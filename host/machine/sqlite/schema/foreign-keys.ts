@@ -3,10 +3,10 @@
 import { type Queryable, selectNumber, selectValue } from "../driver.js";
 
 export const KEYS_OFF = /\bforeign_keys\s*[=(]\s*['"]?(OFF|FALSE|NO|0)\b/i;
-/** A comment after DROP may hide the word TABLE. */
+/** Matches SQL that may drop a table. A comment after DROP counts, because it may hide the word TABLE. */
 export const DROPS_TABLE = /\bDROP\s*(TABLE\b|--|\/\*)/i;
 const DROP_TABLE = /\bDROP\s+TABLE\s+(?:IF\s+EXISTS\s+)?["'`[]?(\w+)/gi;
-/** A command's error is part of its recorded outcome, so the message with this hint must never change. */
+/** The hint in a command's error. That error is part of a recorded outcome, so this text must never change. */
 export const REBUILD_HINT = "rebuild the table in migrate()";
 
 export function hasForeignKeys(db: Queryable): boolean {

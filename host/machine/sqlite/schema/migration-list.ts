@@ -12,22 +12,22 @@ import { REBUILD_HINT } from "./foreign-keys.js";
 import { requiresKeysOff, runningScripts } from "./scripts.js";
 
 export const MIGRATIONS_TABLE = "metalraft_migrations";
-/** With rowids, an insertion would change the application's `last_insert_rowid()`. */
+/** The columns of the table of migrations. With rowids, an insertion would change `last_insert_rowid()`. */
 const LAYOUT = "(version INTEGER PRIMARY KEY, digest TEXT NOT NULL) WITHOUT ROWID";
 const MAX_QUOTED_LENGTH = 60;
 const BOOTSTRAP_HINT = "metalraft 1.0.0 has begun this cluster, so upgrade all members, and empty their directories";
-/** An imported database may have foreign keys that no script creates. */
+/** Matches SQL whose result may depend on foreign keys. An imported database may have keys that no script creates. */
 const MAY_INTERACT = /\b(REFERENCES|PRAGMA|DELETE|UPDATE|REPLACE)\b/i;
 
 export interface Migration {
-  /** Databases store it and members exchange it, so its computation is a format. */
+  /** The digest of the script. Databases store it and members exchange it, so its computation is a format. */
   readonly digest: string;
-  /** Only a program's own list has the texts. */
+  /** The script's text. Only a program's own list has it. */
   readonly sql?: string;
 }
 export type Migrations = readonly Migration[];
 
-/** @throws {TypeError} */
+/** Checks the option `migrations`, and computes the digest of each script. Throws a TypeError for a bad list. */
 export function parseMigrations(what: string, list: unknown): Required<Migration>[] {
   if (!Array.isArray(list)) throw new TypeError(`migrations of ${what} is ${kindOf(list)}: give a list of SQL texts`);
   if (list.length === 0) throw new TypeError(`migrations of ${what} is empty: give the SQL that creates the tables`);
@@ -68,14 +68,14 @@ export function needsSteps(list: readonly Required<Migration>[], fromVersion: nu
   return list.length - fromVersion > 1 || (fromVersion === 0 && list.some(({ sql }) => requiresKeysOff(sql)));
 }
 
-/** @returns the migrations that have run; undefined if the database has no record of them */
+/** Reads the list of the migrations that have run; undefined if the database has no record of them. */
 export function readMigrations(db: Queryable): Migrations | undefined {
   if (!hasTable(db, MIGRATIONS_TABLE)) return undefined;
   return selectRows<Migration>(db, ["digest"], `(SELECT * FROM ${MIGRATIONS_TABLE} ORDER BY version)`);
 }
 
 /**
- * Compares two lists as far as both go. A list that is merely shorter is an earlier version, which has its own rules.
+ * Compares two lists of migrations as far as both go. A shorter list is an earlier version, with its own rules.
  * @returns a message that names the first difference
  */
 export function checkMigrations(list: Migrations = [], applied: Migrations = []): string | undefined {
@@ -87,7 +87,7 @@ export function checkMigrations(list: Migrations = [], applied: Migrations = [])
   return `migration ${at + 1}${quote} differs from the one that has run: ${hint}`;
 }
 
-/** @throws the message of {@link checkMigrations}, with a further hint */
+/** Throws if two lists of migrations differ, with the message of {@link checkMigrations} and a further hint. */
 export function expectMigrations(list: Migrations | undefined, applied: Migrations | undefined, hint = ""): void {
   const problem = checkMigrations(list, applied);
   if (problem !== undefined) throw new RangeError(problem + hint);

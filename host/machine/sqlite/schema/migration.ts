@@ -13,7 +13,7 @@ import { hasForeignKeys } from "./foreign-keys.js";
 import { OrphanCheck, orphanError } from "./orphans.js";
 import { Scripts } from "./scripts.js";
 
-/** @param scripts given if the scripts of `migrations` run stepwise. The rule above then holds for each of them */
+/** Runs a migration or its dry run. With `scripts`, foreign keys are handled for each script by itself. */
 export async function migrate(
   connection: Connection<SqliteDatabase>,
   index: number,

@@ -11,10 +11,10 @@ import { quoteName, quoteText } from "../sql-text.js";
 export interface Orphans {
   readonly table: string;
   readonly parent: string;
-  /** Null in a table WITHOUT ROWID, whose orphans SQLite only counts. */
+  /** The missing key; null in a table WITHOUT ROWID, whose orphans SQLite only counts. */
   readonly key: string | null;
   readonly count: number;
-  /** Whether the foreign key has an action, such as ON DELETE CASCADE, that might have prevented them. */
+  /** Whether the foreign key has an action, such as ON DELETE CASCADE, that might have prevented the orphans. */
   readonly hasAction: boolean;
 }
 
@@ -24,7 +24,7 @@ const HINT =
   "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
   "dependent rows yourself";
 
-/** @param script the number of the script in `migrations` that has left the orphans; 0 if that is unknown */
+/** The error for rows that refer to a missing row. `script` is the number of the script at fault; 0 if unknown. */
 export function orphanError({ hasAction, parent, table }: Orphans, needsKeysOff: boolean, script: number): Error {
   const message = `FOREIGN KEY constraint failed: a row of ${table} refers to no row of ${parent}`;
   return new Error(
@@ -80,7 +80,7 @@ export class OrphanCheck {
   }
 }
 
-/** One statement for all tables, because a new database is checked after each of its scripts. */
+/** Whether no row violates a foreign key. It is one statement, as a new database is checked after each script. */
 function isFreeOfOrphans(db: Queryable): boolean {
   try {
     return selectValue(db, "SELECT 1 FROM pragma_foreign_key_check") === undefined;

@@ -17,9 +17,9 @@ import { OrphanCheck, orphanError } from "./orphans.js";
 /** By the application's connection, the scripts of its open transaction. Without an entry, all pending scripts run as one, as in 1.0.0. */
 export const runningScripts = new WeakMap<object, Scripts>();
 
-/** The scripts of one transaction. Their numbers begin at 1. */
+/** The migration scripts of one transaction. Their numbers begin at 1. */
 export class Scripts {
-  /** The script that has begun last; 0 before the first. */
+  /** The number of the script that has begun last; 0 before the first. */
   current = 0;
   needsKeysOff = false;
   /** The orphans from before the current script; undefined unless this is a migration of a database with foreign keys. */
@@ -28,7 +28,7 @@ export class Scripts {
   splitAfter: number | undefined;
   /** The SQL of the first script that is left to a later transaction. */
   next: string | undefined;
-  /** The script for whose sake foreign keys are on. */
+  /** The number of the script for whose sake foreign keys are on. */
   #cascading: number | undefined;
   /** Whether an earlier script has dropped a parent table, and left the rest of its rebuild to later ones. */
   #isRebuilding = false;
