@@ -14,10 +14,10 @@ import { conclude } from "./run.js";
 import { tellSound, writeShrunk } from "./shrink.js";
 import type { SimFlags } from "./sim-flags.js";
 
-/** Default number of steps: trying all their boundaries takes seconds. */
+/** The default number of steps of a run with `--boundaries`: trying all their boundaries takes seconds. */
 const DEFAULT_STEPS = 1000;
 
-/** Adds the flags that only this mode has. */
+/** Adds the flags that only `--boundaries` has. */
 export function boundariesOptions(command: Command): Command {
   return command
     .option(
@@ -28,7 +28,7 @@ export function boundariesOptions(command: Command): Command {
     .option("--every <n>", "with --boundaries: only the boundaries of every Nth flush", wholeNumber(1, 1_000_000), 1);
 }
 
-/** @param isLengthGiven whether the number of steps was given */
+/** Runs `metalraft sim --boundaries`. `isLengthGiven` says whether the user gave the number of steps. */
 export function boundaries(flags: SimFlags, isLengthGiven: boolean): void {
   const core = openAny(flags.core);
   try {

@@ -14,30 +14,30 @@ const MINUTE = 60_000;
 
 export type ReportFlags = Pick<SimFlags, "core" | "json" | "minutes" | "out" | "runs" | "verbose">;
 
-/** The words that differ between the simulators. */
+/** The words in a campaign's report that differ between the simulators. */
 export interface Wording {
   /** The command of a run, without its seed or trace. */
   readonly command: string;
-  /** The parts of its traces. */
+  /** What the simulator's traces consist of, as a plural noun. */
   readonly parts: string;
-  /** The beginning of file names. */
+  /** The prefix of the names of the files that the campaign writes. */
   readonly prefix: string;
   /** Whether the explorer shows these runs. */
   readonly hasPage: boolean;
-  /** The number of runs that reach every rare path. */
+  /** The number of runs that is enough to reach every rare path. */
   readonly sufficientRuns: number;
 }
 
 interface Result {
   readonly runs: number;
   readonly failures: readonly Failure[];
-  /** Problems of the campaign itself, and their reasons. */
+  /** Problems of the campaign itself, as opposed to failed runs, with their reasons. */
   readonly troubles: readonly string[];
 }
 
 /**
- * A campaign fails if a run does. It also fails if it was long enough for every rare path and missed one: something is then no
- * longer tested.
+ * Gives a campaign's verdict. A campaign fails if a run does. It also fails if it was long enough for every rare path
+ * and missed one: something is then no longer tested.
  */
 export function verdictOf(
   { failures, runs }: Pick<Result, "failures" | "runs">,
@@ -70,10 +70,7 @@ export class CampaignReport {
     this.#progress.update(share, `${runs} runs, ${work}, ${this.#failures} failures`);
   }
 
-  /**
-   * Reports the result of a campaign, the verdict last.
-   * @param lines for people
-   */
+  /** Reports the result of a campaign, the verdict last. `lines` is the report as text, for use without `--json`. */
   end<Campaign extends Result>(result: Campaign, lines: readonly string[], missed: readonly string[]): void {
     this.#progress.clear();
     const { line: verdict, passed } = verdictOf(result, missed, this.wording.sufficientRuns);

@@ -10,9 +10,9 @@ import type { SimFlags } from "./sim-flags.js";
 
 const MAX_MINUTES = 60 * 24 * 30;
 const MAX_SHARES = 100_000;
-/** More than a machine runs in a year. */
+/** The seeds that each `--share` has to itself: more than a computer runs in a year. */
 const SEEDS_PER_SHARE = 10_000_000_000;
-/** So many runs reach every rare path. */
+/** The number of runs that is enough for a campaign to reach every rare path. */
 export const SUFFICIENT_RUNS = 6000;
 const DEFAULT_MINUTES = 1;
 const DEFAULT_DIRECTORY = "sim-failures";
@@ -44,7 +44,7 @@ export function campaignOptions(command: Command): Command {
 
 const share = wholeNumber(0, MAX_SHARES - 1);
 
-/** Where a share of the seeds begins. */
+/** The first seed of this computer's `--share` of a campaign. */
 export function firstSeed({ runs, seed, share }: Pick<SimFlags, "runs" | "seed" | "share">): number {
   return seed + share * Math.min(runs, SEEDS_PER_SHARE);
 }
@@ -73,7 +73,7 @@ export async function campaign(flags: SimFlags): Promise<void> {
   );
 }
 
-/** For people. */
+/** The lines of a campaign's report, as text for people. */
 export function table(result: CampaignResult, verbose: boolean): string[] {
   const { actions, allowed, answered, commits, elections, events, runs, seed, wallMs } = result;
   return [

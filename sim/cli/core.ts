@@ -30,7 +30,7 @@ export function isCore(name: string): boolean {
   return name.endsWith(WASM) || ENGINES.some((engine) => engine === name);
 }
 
-/** The end of a printed command that runs the same core; empty for the default. */
+/** The `--core` flag to append to a printed command, so that it runs the same core; empty for the default. */
 export function onCore(name: string): string {
   return name === "v8" ? "" : ` --core ${shellWord(name)}`;
 }

@@ -11,12 +11,12 @@ import { PageFiles } from "../../host/server/api/v1/page-files.js";
 import { formatTrace, type Trace } from "../trace/index.js";
 
 const HOST = "127.0.0.1";
-/** Files served next to the page: the run, and the core that did it. */
+/** The name under which the run's trace is served beside the explorer's page. */
 const TRACE = "run.trace";
 const CORE = "core.wasm";
 
 /**
- * Call this before a long run, because nothing can be shown without the page.
+ * Checks that the explorer's page is built. Call this before a long run, which could not be shown otherwise.
  * @throws {UsageError} that says how to build it
  */
 export function expectPage(): void {
@@ -25,7 +25,7 @@ export function expectPage(): void {
 }
 
 /**
- * Shows a trace.
+ * Shows a trace in the explorer.
  * @param core the value of `--core`. The page runs a core itself, so any engine means the shipped core
  */
 export function explore(trace: Trace, core: string): Promise<void> {
@@ -36,7 +36,7 @@ export function explore(trace: Trace, core: string): Promise<void> {
 }
 
 /**
- * Serves the page with further files beside it.
+ * Serves the explorer's page with further files beside it.
  * @param hash tells the page what to show
  */
 export async function serveExplorer(

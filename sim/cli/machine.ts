@@ -20,12 +20,12 @@ import { expectPage, serveExplorer } from "./explore.js";
 import type { HostFlags } from "./host/host.js";
 import { Progress } from "./progress.js";
 
-/** Without --runs and --minutes. */
+/** The number of runs if neither `--runs` nor `--minutes` is given. */
 const DEFAULT_RUNS = 200;
 const MINUTE = 60_000;
 const COUNT_WIDTH = 12;
 
-/** The output of `--json`. */
+/** The output of `metalraft sim --machine --json`. */
 export const machineReportSchema = v.object({
   runs: v.number(),
   commands: v.number(),
@@ -48,7 +48,7 @@ export const machineReportSchema = v.object({
     {},
   ),
   warnings: v.optional(v.array(v.string()), []),
-  /** `repeat` is the command line that repeats the failure. */
+  /** The failing runs. `repeat` is the command line that repeats the failure. */
   failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),
 });
 export type MachineReport = v.InferOutput<typeof machineReportSchema>;

@@ -9,13 +9,13 @@ import type { SimFlags } from "./sim-flags.js";
 
 type Flag = keyof SimFlags;
 
-/** A mode of the command. */
+/** A mode of `metalraft sim`, with its flags. */
 interface Mode {
-  /** How to select it on the command line, without "metalraft sim". */
+  /** How to select the mode on the command line, without "metalraft sim". */
   readonly name: string;
-  /** The flags that select it. */
+  /** The flags that select the mode. */
   readonly chosenBy: readonly Flag[];
-  /** All other flags that it accepts. */
+  /** All other flags that the mode accepts. */
   readonly takes: readonly Flag[];
 }
 
@@ -24,7 +24,7 @@ const COUNTED: readonly Flag[] = ["core", "verbose", "json"];
 const RUN: readonly Flag[] = ["record", "specTrace", "shrink", "diagram", "explore", ...COUNTED];
 const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "jobs", "out", ...COUNTED];
 
-/** The first mode whose flags are given applies. */
+/** The modes of `metalraft sim`. The first one whose selecting flags are given applies. */
 const MODES: readonly Mode[] = [
   { name: "--sum", chosenBy: ["sum"], takes: ["verbose", "json"] },
   { name: "--failure", chosenBy: ["failure"], takes: [] },
@@ -84,7 +84,7 @@ const MODES: readonly Mode[] = [
   },
 ];
 
-/** Flags that have an effect only together with one of others, in any mode. */
+/** Flags that have an effect only together with one of their `others`, in any mode. */
 const BESIDE: readonly { readonly flag: Flag; readonly others: readonly Flag[] }[] = [
   { flag: "diagram", others: ["trace", "shrink"] },
 ];

@@ -14,7 +14,7 @@ import type { SimFlags } from "./sim-flags.js";
 
 const MINUTE = 60_000;
 
-/** The package lacks the core's sources, and the modules that this file imports on demand. */
+/** Refuses a flag outside a clone: the package lacks the core's sources, and the modules that compile mutants. */
 function expectClone(flag: string, name: string): void {
   if (existsSync(join(packageDirectory(), "assembly/index.ts"))) return;
   const command = `npm run sim -- ${flag} ${shellWord(name)}`;
@@ -72,7 +72,7 @@ export async function showSituation(name: string): Promise<void> {
   }
 }
 
-/** @returns undefined if the core is edited: its build is not the one that has evidence, or the rule's text is gone */
+/** Compiles a mutant; undefined if the core was edited, so that its build differs or the rule's text is gone. */
 async function compileUnlessEdited(name: string, directory: string): Promise<string | undefined> {
   const { rootOfSources } = await import("../mutants/root.js");
   const { PatchError } = await import("../mutants/mutant.js");
@@ -86,7 +86,7 @@ async function compileUnlessEdited(name: string, directory: string): Promise<str
   }
 }
 
-/** @returns the file of the core */
+/** Compiles the named mutant of the core, and returns the path of its `.wasm` file. */
 async function compileMutant(name: string, directory: string): Promise<string> {
   const { rootOfSources } = await import("../mutants/root.js");
   const root = rootOfSources();

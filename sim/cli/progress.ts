@@ -2,7 +2,7 @@
 
 import { tell } from "../../host/cli/process/output.js";
 
-/** Time between two drawings of the bar, and between two lines, in ms. */
+/** The time between two drawings of the progress bar, in ms. */
 const BAR_INTERVAL = 100;
 const LINE_INTERVAL = 2000;
 const BAR_WIDTH = 20;
@@ -19,7 +19,7 @@ export class Progress {
     return performance.now() - this.#start;
   }
 
-  /** @param share of the work that is done, from 0 to 1; undefined if the total is unknown, as in a search */
+  /** Shows the progress. `share` is the part that is done, from 0 to 1; undefined if the total is unknown. */
   update(share: number | undefined, text: string): void {
     const { columns, isTTY } = this.stream;
     const now = performance.now();
@@ -47,7 +47,7 @@ export class Progress {
   }
 }
 
-/** Without a share, a mark that moves. */
+/** Draws the progress bar. If the share that is done is unknown, it shows a moving mark. */
 function barOf(share: number | undefined, seconds: number): string {
   const filled =
     share === undefined ? `${"-".repeat(seconds % BAR_WIDTH)}#` : "#".repeat(Math.round(share * BAR_WIDTH));

@@ -67,7 +67,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
   }
 }
 
-/** The usual faults that exist in real time, or the named ones. */
+/** The faults of a run in real time: those named, or those of a standard set that exist in real time. */
 function faultsOf(named: RealTimeFlags["faults"]): FaultMix<RealTimeFault> {
   const known = REAL_TIME_FAULTS.filter((fault) => named.has(fault));
   const list = formatFaultMix(named);

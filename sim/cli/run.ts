@@ -46,8 +46,7 @@ export async function runOnce(flags: RunFlags): Promise<void> {
   if (flags.explore && shown !== null) await explore(shown, flags.core);
 }
 
-/** Does the run, and reports the result. Returns it as a trace if one is needed: the shrunk one, if that was
- * requested. */
+/** Does one run, and reports it. Returns its trace if one is needed: the shrunk one, if that was requested. */
 function take(flags: RunFlags): Trace | null {
   const core = openAny(flags.core);
   try {
@@ -85,7 +84,7 @@ function optionsOf({ faults, liveness, nodes, seed, sessions, steps }: RunFlags)
   return withFactors(options, faults);
 }
 
-/** A run in which each fault is as frequent as its factor says. */
+/** A run's options, changed so that each fault is as frequent as its factor in the mix says. */
 export function withFactors(options: SettingsOptions, mix: FaultMix<Fault>): SettingsOptions {
   const isPlain = [...mix.values()].every((factor) => factor === 1);
   return isPlain ? options : { ...options, weights: weightsOf(mix, settle(options).settings.weights) };
@@ -122,7 +121,7 @@ export function tellBroken({ explanation, violation }: Pick<SimulationResult, "e
   if (explanation !== null) tell(`the answers that clients got are not linearizable: ${explanation}`);
 }
 
-/** The command that gives the same run. */
+/** The command line that repeats a run with these flags. */
 export function repeat(flags: Omit<RunFlags, "explore" | "verbose">): string {
   const { core, faults, liveness, nodes, seed, sessions, steps, swarm } = flags;
   const on = onCore(core);

@@ -3,18 +3,18 @@
 import type { Fault, FaultMix } from "../index.js";
 import type { TransportName } from "../real-time/index.js";
 
-/** Every flag of the command. */
+/** The flags of `metalraft sim`, for all its modes. */
 export interface SimFlags {
   readonly seed: number;
   readonly nodes: number;
   readonly steps: number;
   readonly faults: FaultMix<Fault>;
-  /** An engine, or a file with a core for this process's own. */
+  /** The name of an engine, or the path of a `.wasm` file with a core that this process runs itself. */
   readonly core: string;
   readonly liveness: boolean;
   readonly sessions: boolean;
   readonly boundaries: boolean;
-  /** Tries the boundaries of every Nth flush only. */
+  /** With `boundaries`: tries the boundaries of every Nth flush only. */
   readonly every: number;
   readonly swarm: boolean;
   readonly timed: boolean;
@@ -23,7 +23,7 @@ export interface SimFlags {
   readonly servers: boolean;
   /** With `host`: worlds of replicas only. */
   readonly replicas: boolean;
-  /** A module with a user's machine, and a failing run of one. */
+  /** The path of a module that exports a user's machine. */
   readonly machine?: string;
   readonly failure?: string;
   /** The name of a mutant of the core. */
@@ -42,9 +42,9 @@ export interface SimFlags {
   readonly minutes: number;
   readonly jobs: number;
   readonly runs: number;
-  /** Which of several machines' campaigns this is, from 0 on. */
+  /** Which share of a campaign's seeds this computer runs, from 0 on, when several computers split them. */
   readonly share: number;
-  /** Reports of campaigns, to be made one. */
+  /** A file with the reports of several campaigns, to be merged into one. */
   readonly sum?: string;
   readonly out: string;
   readonly realTime: boolean;

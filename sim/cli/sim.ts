@@ -150,7 +150,7 @@ function faults(list: string): FaultMix<Fault> {
 }
 
 /**
- * Call this before a run, which would be lost if its result could not be written. It changes nothing.
+ * Checks that a file can be written, and changes nothing. Call this before a run, whose result would be lost.
  * @throws {UsageError} that says what is in the way
  */
 function expectWritable(file: string): void {

@@ -36,7 +36,7 @@ const reportSchema = v.object({
 });
 type Report = v.InferOutput<typeof reportSchema>;
 
-/** Exit status 1 if one of them failed, or many runs missed a rare path. */
+/** Merges and prints the reports in a file. The exit status is 1 if one failed, or many runs missed a rare path. */
 export async function sumReports(file: string, { json, verbose }: Pick<SimFlags, "json" | "verbose">): Promise<void> {
   const reports = await readReports(
     file,
@@ -67,7 +67,7 @@ function sumOfMachines(reports: readonly MachineReport[]): MachineReport {
   return { ...totals, failures: reports.flatMap(({ failures }) => failures) };
 }
 
-/** @throws {UsageError} when they are not of one core */
+/** Adds up the reports of campaigns. Throws a UsageError unless they all ran the same core. */
 function sumOf(reports: readonly Report[]): CampaignResult {
   const cores = new Set(reports.map(({ core }) => core));
   const [core = ""] = cores;

@@ -35,9 +35,9 @@ when one is lost can also happen when it is late forever.
 Exit status 1: a rule was broken, or the search ended before everything was found.`;
 
 const COMMAND_HELP = `length of a command; one of ${MAX_COMMAND} bytes is alone in its message`;
-/** Least memory for a search, in MiB. */
+/** The least memory for the model checker's search, in MiB. */
 const MIN_MEMORY = 1;
-/** Most memory, in MiB: the longest of the tables is then about as long as an array can be. */
+/** The most memory for a search, in MiB: the longest table is then about as long as an array can be. */
 const MAX_MEMORY = 32_768;
 const MAX_MINUTES = 60 * 24 * 30;
 
@@ -134,10 +134,10 @@ async function runCheck(
   if (!result.complete) process.exitCode = 1;
 }
 
-/** Flags that are no bounds of a world. */
+/** The flags of `metalraft check` that set no bound of the world, so they may be combined with `--world`. */
 const APART = ["json", "verbose", "world", "jobs", "memory", "minutes", "selfCheck", "symmetry", "reductions"];
 
-/** @throws {UsageError} when a bound was given, too */
+/** The bounds of the numbered world. Throws a UsageError if a flag gives a bound, too. */
 function boundsOf(world: number, command: Command): Partial<CheckOptions> {
   const names = command.options.map((option) => option.attributeName());
   const bound = names.find((name) => !APART.includes(name) && command.getOptionValueSource(name) === "cli");
@@ -150,12 +150,12 @@ function flagOf(name: string, command: Command): string {
   return command.options.find((option) => option.attributeName() === name)?.long ?? name;
 }
 
-/** @throws {UsageError} when more nodes vote than there are */
+/** Throws a UsageError if `--voters` exceeds the number of nodes. */
 function requireVoters({ nodes, voters }: CheckOptions): void {
   if ((voters ?? nodes) > nodes) throw new UsageError(`--voters is ${voters}, and there are ${nodes} nodes (--nodes)`);
 }
 
-/** @throws {UsageError} when there is not one of the nodes for each term */
+/** Throws a UsageError unless `--campaigns`, if given, names one of the nodes for each term. */
 function requireCampaigns({ campaigns = null, maxTerm, nodes }: CheckOptions): void {
   if (campaigns === null) return;
   const unknown = campaigns.find((node) => node > nodes);

@@ -5,7 +5,7 @@ import { say, sayJson, UsageError } from "../../../host/cli/process/output.js";
 import type { CheckOptions } from "../../model-check/index.js";
 import { readReports } from "../reports.js";
 
-/** Each can be searched completely, most in less than a minute. */
+/** The bounds of the numbered worlds. Each can be searched completely, most in less than a minute. */
 export const WORLDS: readonly Partial<CheckOptions>[] = [
   { crashes: 1 },
   { maxLog: 2 },

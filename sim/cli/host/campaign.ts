@@ -7,7 +7,7 @@ import { moduleOf } from "../core.js";
 import type { SimFlags } from "../sim-flags.js";
 import { describeCampaign } from "./report.js";
 
-/** So many runs inject every fault and reach every rare path. */
+/** The number of runs that is enough for a campaign to inject every fault and reach every rare path. */
 const SUFFICIENT_RUNS = { hosts: 3000, replicas: 1000 };
 
 export async function hostCampaign(

@@ -22,7 +22,7 @@ import { hostCampaign } from "./campaign.js";
 import { describeRun, tellBroken } from "./report.js";
 import { repeatHostTrace, writeShrunkHost } from "./trace.js";
 
-/** The flags of the command that apply; faults as they were given. */
+/** The flags of `metalraft sim --host`, with `faults` still as the text that was given. */
 export type HostFlags = Omit<SimFlags, "faults"> & { readonly faults: string };
 
 export async function simulateHosts(flags: HostFlags): Promise<void> {
@@ -66,7 +66,7 @@ function settingsOf({ faults, nodes, replicas, seed, servers, steps, swarm }: Ho
   }
 }
 
-/** The command that gives the same run. */
+/** The command line that repeats a run with these flags. */
 function repeat({ core, faults, nodes, replicas, seed, servers, steps, swarm }: HostFlags): string {
   const on = onCore(core);
   if (replicas) return `metalraft sim --host --replicas --seed ${seed}${on}`;

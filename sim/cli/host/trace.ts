@@ -19,7 +19,7 @@ import { tellSound } from "../shrink.js";
 import type { SimFlags } from "../sim-flags.js";
 import { describeRun, tellBroken } from "./report.js";
 
-/** Time between two lines of progress, in ms. */
+/** The time between two lines of progress, in ms. */
 const PROGRESS_INTERVAL = 2000;
 
 type TraceFlags = Pick<SimFlags, "core" | "diagram" | "json" | "shrink">;
