@@ -12,19 +12,19 @@ const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 /** A check fails without any mutant. */
 export class BaselineError extends Error {}
 
-/** @throws {BaselineError} unless the check has passed on the unchanged sources */
+/** Throws a {@link BaselineError} unless the check has passed on the unchanged sources. */
 export function requirePass(check: CheckName, { by, outcome }: Finding): void {
   if (outcome === "nothing") return;
   throw new BaselineError(`the check "${check}" fails without a mutant, so mend that first: ${by}`);
 }
 
 export class HostBaseline {
-  /** One for each kind of world, and for each test. */
+  /** The results on the unchanged sources: one for each kind of world, and for each test. */
   readonly #findings = new Map<string, Promise<Finding>>();
 
   constructor(private readonly checkUnchanged: (check: HostCheck, selection: HostSelection) => Promise<Finding>) {}
 
-  /** @throws {BaselineError} if the world or the test that has caught the mutant also fails without it */
+  /** Throws a {@link BaselineError} if the world or the test that has caught the mutant also fails without it. */
   async confirm({ replicas = false, servers = false }: HostMutant, { outcome, test }: Finding): Promise<void> {
     if (outcome !== "caught") return;
     const check = test === undefined ? "world" : "tests";

@@ -9,7 +9,7 @@ import type { Finding } from "./finding.js";
 import type { HostMutant } from "./mutant.js";
 import { runTests } from "./tests.js";
 
-/** In the order in which they are asked. */
+/** The checks of a mutant of the core, in the order in which they run. */
 export const CORE_CHECKS = ["contract", "simulator", "checker"] as const;
 export type CoreCheck = (typeof CORE_CHECKS)[number];
 export const HOST_CHECKS = ["world", "tests"] as const;
@@ -17,7 +17,7 @@ export type HostCheck = (typeof HOST_CHECKS)[number];
 export const CHECKS = [...CORE_CHECKS, ...HOST_CHECKS] as const;
 export type CheckName = CoreCheck | HostCheck;
 
-/** Time limits in ms. A mutant may loop for ever; then the next check runs. */
+/** The time limit of each check, in ms. A mutant may loop for ever; then the next check runs. */
 const LIMITS: Readonly<Record<CheckName, number>> = {
   contract: 240_000,
   simulator: 240_000,
@@ -26,21 +26,21 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
   tests: 900_000,
 };
 
-/** Where the contract's scenarios find the core that they test (tests/contract/support/cores.ts). */
+/** The environment variable that gives the contract's scenarios their core (tests/contract/support/cores.ts). */
 const MODULE_VARIABLE = "METALRAFT_MODULE";
-/** The runner of a checkout. */
+/** The path, within a checkout, of the program that runs one check on one mutant. */
 const RUNNER = "dist/sim/mutants/runner.js";
 
-/** The worlds of replicas that one core runs in a few minutes. */
+/** The number of worlds of replicas that one CPU core runs in a few minutes. */
 const REPLICA_RUNS = 100;
-/** About as many worlds of servers as one core runs in a minute. */
+/** About the number of worlds of servers that one CPU core runs in a minute. */
 const SERVER_RUNS = 40;
 
 /** The number of runs that a check may take. */
 export interface CheckRuns {
-  /** Of the simulator of cores. */
+  /** The number of runs of the core's simulator. */
   readonly seeds: number;
-  /** Of the simulator of hosts. */
+  /** The number of runs of the hosts' simulator. */
   readonly worlds: number;
 }
 
@@ -68,10 +68,7 @@ export function checksOfHost({ tests }: HostMutant): readonly HostCheck[] {
 /** Selects the tests and the kind of world that a host is checked by. */
 export type HostSelection = Pick<HostMutant, "replicas" | "servers" | "tests" | "title">;
 
-/**
- * Runs one check on a host.
- * @param directory a checkout made of it
- */
+/** Runs one check on a mutant of a host. `directory` is a checkout with that mutant applied. */
 export async function checkHost(
   check: HostCheck,
   directory: string,

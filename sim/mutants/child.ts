@@ -5,15 +5,15 @@ import { spawn } from "node:child_process";
 export interface ChildOptions {
   readonly cwd: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** In ms; the process, and what it started, is killed then. */
+  /** The time limit in ms, after which the process and its children are killed. */
   readonly limit: number;
 }
 
 export interface Ending {
-  /** False when the time was up. */
+  /** Whether the process ended by itself; false if it was killed at the time limit. */
   readonly ended: boolean;
   readonly status: number;
-  /** The end of what it wrote to both streams. */
+  /** The last part of what the process wrote to standard output and standard error. */
   readonly output: string;
   readonly ms: number;
 }

@@ -5,16 +5,16 @@
 
 /** One piece of text and its replacement. */
 export interface Edit {
-  /** Path from the root. */
+  /** The file's path from the root of the repository. */
   readonly file: string;
-  /** Stands in the file exactly once. */
+  /** The text to replace, which must occur in the file exactly once. */
   readonly text: string;
   readonly instead: string;
 }
 
-/** A rule that is removed. */
+/** A mutant: the edits that remove one rule from the sources. */
 export interface Mutant extends Edit {
-  /** Lower case words with dashes between; no two mutants share one. */
+  /** The mutant's unique name: lower-case words with dashes between. */
   readonly name: string;
   /** The property that the rule ensures, in one sentence. */
   readonly rule: string;
@@ -22,15 +22,15 @@ export interface Mutant extends Edit {
   readonly also?: readonly Edit[];
 }
 
-/** A rule of a host that is removed. */
+/** A mutant that removes a rule of a host, with the tests and worlds that should catch it. */
 export interface HostMutant extends Mutant {
   /** The test files that must catch the mutant if no world does, as paths from the root. */
   readonly tests: readonly string[];
   /** For slow files: only the tests with this text in their title run. */
   readonly title?: string;
-  /** Whether it is tested in worlds of whole servers, in place of worlds of nodes. */
+  /** Whether the mutant is tested in worlds of whole servers, in place of worlds of nodes. */
   readonly servers?: boolean;
-  /** The same for worlds of replicas. */
+  /** Whether the mutant is tested in worlds of replicas, in place of worlds of nodes. */
   readonly replicas?: boolean;
 }
 

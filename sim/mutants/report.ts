@@ -9,17 +9,17 @@ export interface Outcome {
   readonly rule: string;
   readonly kind: "core" | "host";
   readonly file: string;
-  /** The check that caught it first; null for a survivor. */
+  /** The check that caught the mutant first; null for a survivor. */
   readonly caughtBy: CheckName | null;
-  /** Of that check, from its start on, its process's included, in ms; null for a survivor. */
+  /** The ms that the catching check took, including the start of its process; null for a survivor. */
   readonly ms: number | null;
-  /** The test, or the rule, that noticed. */
+  /** The test, or the rule, that caught the mutant. */
   readonly by: string;
-  /** Every check that was asked. */
+  /** The result of every check that ran on the mutant. */
   readonly findings: Readonly<Partial<Record<CheckName, Finding>>>;
 }
 
-/** @param findings in the order in which they were asked */
+/** Sums up the checks of one mutant. `findings` must be in the order in which the checks ran. */
 export function outcomeOf(mutant: Mutant, kind: Outcome["kind"], findings: ReadonlyMap<CheckName, Finding>): Outcome {
   const caught = [...findings].find(([, { outcome }]) => outcome === "caught");
   return {
@@ -51,14 +51,13 @@ function cell(finding: Finding | undefined): string {
   return finding.outcome === "caught" ? `${seconds} s` : `${finding.outcome === "nothing" ? "no" : "?"} ${seconds} s`;
 }
 
-/** A line for a person who waits. */
+/** One line of progress about a mutant's outcome. */
 export function lineOf({ by, caughtBy, findings, name }: Outcome): string {
   const asked = Object.entries(findings).map(([check, finding]) => `${check} ${cell(finding)}`);
   return `${caughtBy === null ? "SURVIVED" : "caught"} ${name}: ${asked.join(", ")}${by === "" ? "" : `: ${by}`}`;
 }
 
-/** A table in Markdown: a time is that to the catch, "no" and a time a check that ended without one, "?" one that did
- * not end. */
+/** The outcomes as a Markdown table. A cell has the time to the catch, "no" and a time, or "?" if undecided. */
 export function tableOf(outcomes: readonly Outcome[], checks: readonly CheckName[]): string {
   const head = ["mutant", "caught by", ...checks, "what noticed"];
   const rows = outcomes.map(({ by, caughtBy, findings, name }) => [
@@ -73,12 +72,12 @@ export function tableOf(outcomes: readonly Outcome[], checks: readonly CheckName
 /** The figures of one check. */
 export interface CheckFigures {
   readonly check: CheckName;
-  /** Mutants that it was asked about. */
+  /** The number of mutants that the check ran on. */
   readonly asked: number;
   readonly caught: number;
-  /** Mutants on which it timed out, or gave no verdict. */
+  /** The number of mutants on which the check timed out, or gave no verdict. */
   readonly undecided: number;
-  /** The time to a catch; 0 if it caught nothing. */
+  /** The median time to a catch; 0 if the check caught nothing. */
   readonly medianMs: number;
   readonly longestMs: number;
 }
@@ -89,9 +88,9 @@ export interface Figures {
   readonly caught: number;
   readonly medianMs: number;
   readonly longestMs: number;
-  /** Of every check that was asked. */
+  /** The figures of every check that ran. */
   readonly checks: readonly CheckFigures[];
-  /** Names of those that were not caught. */
+  /** The names of the mutants that no check caught. */
   readonly survivors: readonly string[];
 }
 
@@ -117,7 +116,7 @@ function timesOf(times: readonly number[]): { medianMs: number; longestMs: numbe
   return { medianMs: Math.round(median(times)), longestMs: Math.max(0, ...times) };
 }
 
-/** The figures, for a person. */
+/** The figures of a mutation run, as text for people. */
 export function summaryOf({ caught, checks, longestMs, medianMs, mutants, survivors }: Figures): string {
   const times = (median: number, longest: number) =>
     `${secondsOf(median)} s by the median, ${secondsOf(longest)} s at most`;

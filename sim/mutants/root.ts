@@ -4,11 +4,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** From sim/mutants/ of the sources, and from dist/sim/mutants/. */
+/** The ways to the repository's root: from sim/mutants/ of the sources, and from dist/sim/mutants/. */
 const CANDIDATES = ["../../", "../../../"];
 
 /**
- * The directory of a checkout.
+ * The root directory of the checkout that this module belongs to.
  * @throws {Error} in an installed package, which has no sources
  */
 export function rootOfSources(): string {

@@ -23,10 +23,10 @@ import type { HostMutant, Mutant } from "./mutant.js";
 import { figuresOf, lineOf, type Outcome, outcomeOf, summaryOf, tableOf } from "./report.js";
 import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
 
-/** Enough for nearly all that more of them find, in well under a minute. */
+/** The default numbers of runs. They find nearly all that more runs would, in well under a minute. */
 const USUAL_RUNS: CheckRuns = { seeds: 250, worlds: 115 };
 
-/** Runs before the contract, unless checks are named. They catch most mutants of the core in less time than the contract takes to start. */
+/** A few runs before the contract, unless checks are named. They catch most mutants of the core before it starts. */
 const QUICK_RUNS: CheckRuns = { seeds: 25, worlds: 0 };
 
 const USAGE = `usage: npm run mutants -- [options]
@@ -58,7 +58,7 @@ interface Options {
   readonly list: boolean;
 }
 
-/** Arguments that cannot be used. */
+/** The command's arguments are invalid. */
 class UsageError extends Error {}
 
 function parseOptions(args: readonly string[]): Options {
@@ -99,7 +99,7 @@ function parseOptions(args: readonly string[]): Options {
   };
 }
 
-/** Reads a list of checks; in which order they are asked does not depend on it. */
+/** Parses a list of checks with commas between. The order in which they run does not depend on the list. */
 function checksNamed(list: string): CheckName[] {
   const names = list.split(",");
   for (const name of names) {
@@ -131,7 +131,7 @@ async function runChecks<C extends CheckName>(
   return findings;
 }
 
-/** @param mutant undefined: the core as it is */
+/** Compiles the core with a mutant, or unchanged if that is undefined, and runs the checks on it. */
 function testCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (directory) => {
     const module = await compileQuickly(directory, origin, mutant);
@@ -159,7 +159,7 @@ function testHost(
   });
 }
 
-/** Runs some of the tasks at a time. The results are in the order of the tasks. */
+/** Runs tasks, `jobs` of them at a time. The results are in the order of the tasks. */
 async function runTasks<T>(tasks: readonly (() => Promise<T>)[], jobs: number): Promise<T[]> {
   const results: T[] = [];
   const waiting = tasks.entries();
@@ -170,7 +170,7 @@ async function runTasks<T>(tasks: readonly (() => Promise<T>)[], jobs: number): 
   return results;
 }
 
-/** A mutant that cannot be built is reported as a survivor, with the reason. The others are still tested. */
+/** Awaits a mutant's checks. One that cannot be built counts as a survivor, with the reason, and the run goes on. */
 async function outcomeOfRun(
   mutant: Mutant,
   kind: Outcome["kind"],
@@ -224,7 +224,7 @@ function print(outcomes: readonly Outcome[], { checks, core, hosts, json }: Opti
   process.stdout.write(`${tableOf(outcomes, columns)}\n\n${summaryOf(figures)}\n`);
 }
 
-/** Says on standard error how far it is. */
+/** Writes a line of progress to standard error. */
 function tell(line: string): void {
   process.stderr.write(`${line}\n`);
 }

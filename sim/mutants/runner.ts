@@ -41,9 +41,9 @@ function firstLine(text: string): string {
   return text.split("\n", 1)[0] ?? "";
 }
 
-/** MiB for a search, of which it touches what it needs. */
+/** The MiB that the model checker may use. It touches only what it needs. */
 const MEMORY = 1024;
-/** Worlds that are searched, the small ones first; those that are not bounded take seconds. */
+/** The worlds that the model checker searches, the small ones first; those without a limit take seconds. */
 const WORLDS: readonly Partial<CheckOptions>[] = [
   { nodes: 1, maxTerm: 2, maxLog: 3, crashes: 1 },
   { nodes: 2, maxTerm: 1, maxLog: 1, crashes: 1 },

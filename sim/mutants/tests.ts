@@ -11,14 +11,14 @@ export interface TestRun {
   readonly root: string;
   /** A directory for the report. */
   readonly directory: string;
-  /** Files, or parts of their paths. */
+  /** The test files to run, or parts of their paths. */
   readonly files: readonly string[];
   /** A regular expression for the titles of the tests to run. */
   readonly title?: string | undefined;
   readonly env?: Readonly<Record<string, string>>;
   /** Whether the files share one process: quicker, for tests that open nothing. */
   readonly together: boolean;
-  /** In ms. */
+  /** The time limit, in ms. */
   readonly limit: number;
 }
 
@@ -61,7 +61,7 @@ export async function runTests({ env, files, directory, limit, root, title, toge
   return { ms: ending.ms, outcome: "nothing", by: "" };
 }
 
-/** Characters of output that are told. */
+/** How many characters of the tests' output an error shows. */
 const TOLD = 500;
 
 function undecided({ ms, output }: Ending, what: string): Finding {

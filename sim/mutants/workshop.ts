@@ -25,9 +25,9 @@ const HOST_INPUTS = [
   "tsconfig.build.json",
   "package.json",
 ];
-/** Other files that the hosts and their tests read. */
+/** Files outside the hosts' sources that the hosts and their tests read. */
 const OTHERS = ["build/metalraft.wasm", "build/packages", "docs", "firmware", "README.md"];
-/** Of no use to a program that runs. */
+/** Matches type declarations and source maps, which a running program does not need. */
 const FOR_DEVELOPMENT = /\.(d\.ts|js\.map)$/;
 /** Installed packages. The second directory has better-sqlite3, and a Node with `node:sqlite` does without it. */
 const PACKAGES = ["node_modules", "build/runtimes"];
@@ -50,13 +50,13 @@ function copy(from: string, to: string, names: readonly string[]): void {
   }
 }
 
-/** Makes a directory the origin of all others. */
+/** Copies the checkout into a directory, as the origin from which all mutants are made. */
 export function takeOrigin(directory: string): void {
   copy(rootOfSources(), directory, [...CORE_INPUTS, ...HOST_INPUTS, ...OTHERS]);
   for (const name of PACKAGES) symlinkSync(join(rootOfSources(), name), join(directory, name));
 }
 
-/** @returns the files that changed */
+/** Applies a mutant to the sources in a directory. Returns the files that changed. */
 function patchIn(directory: string, mutant: Mutant): Set<string> {
   const changed = new Set<string>();
   applyMutant(mutant, (file, change) => {
@@ -93,7 +93,7 @@ export function prepareHosts(directory: string, origin: string, mutant: Mutant |
   for (const file of patchIn(directory, mutant)) buildIn(directory, file);
 }
 
-/** As the build does, each file by itself: types are erased, and nothing else depends on another file (isolatedModules). */
+/** The options that compile each file by itself, as the build does: types are erased (isolatedModules). */
 const TRANSPILE: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2022,
   module: ts.ModuleKind.ESNext,

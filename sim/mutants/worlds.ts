@@ -10,7 +10,7 @@ import { SWARMS } from "../host-world/swarm.js";
 
 /** The common settings of short runs: small segments, and frequent events. */
 const SHORT = { nodes: 3, steps: 3000, chaos: 100, segmentBytes: 1024 } as const;
-/** Followers that were away need a snapshot soon. */
+/** A capacity that keeps no entries behind a snapshot, so followers that were away soon need a snapshot. */
 const NOTHING_KEPT = { ...HOST_CAPACITY, keepEntries: 0 };
 
 /** Short runs, by their faults. */
@@ -86,7 +86,7 @@ export interface NamedWorld {
   readonly settings: Partial<HostSettings>;
 }
 
-/** So many runs: one of each mix, then a swarm, and again with the next seed. */
+/** Yields `count` runs: one of each mix of faults, then a swarm, and again with the next seed. */
 export function* namedWorlds(count: number): Generator<NamedWorld> {
   const mixes = Object.entries(MIXES);
   for (let i = 0; i < count; i++) {

@@ -8,7 +8,7 @@ const OUTBOX = "assembly/raft/outbox.ts";
 const QUORUM = "assembly/raft/quorum.ts";
 const TRANSFER = "assembly/raft/transfer.ts";
 
-/** Where both majorities are asked for. */
+/** The piece of the core's source that makes a joint configuration need both majorities. */
 const BOTH = "(set == MemberRole.OUTGOING) | ";
 
 export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [

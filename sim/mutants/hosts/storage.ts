@@ -8,7 +8,7 @@ const REPLAY = "host/storage/wal/recovery/replay.ts";
 const FORMAT = "host/storage/wal/format.ts";
 const SNAPSHOT_WRITER = "host/storage/snapshot/writer.ts";
 
-/** Crashes and damage at every offset, on a simulated disk. */
+/** The test file with crashes and damage at every offset, on a simulated disk. */
 const CRASH = "tests/host/storage/wal/crash.long.test.ts";
 const DAMAGE = "tests/host/storage/wal/damage.test.ts";
 const FAULTS = "tests/host/storage/wal/faults.test.ts";
