@@ -25,7 +25,7 @@ export interface Arbitrary<Input> {
   generate(random: never, biasFactor: number | undefined): { readonly value: Input };
 }
 
-/** Makes an input. It must draw only from `random`, so that a seed gives the same run. */
+/** Makes an input for a call. It must draw only from `random`, so that a seed gives the same run. */
 export type Generator<Input> = ((random: Random) => Input) | Arbitrary<Input>;
 
 /** The run so far. If no earlier call has what a generator asks for, the generator ends and its call is left out. */
@@ -44,11 +44,11 @@ export interface Past<Handlers = AnyHandlers> {
   input<Name extends keyof Handlers & string>(name: Name): NonNullable<InputOf<Handlers[Name]>>;
 }
 
-/** As a rest parameter, `past` is never undefined in a generator, which is still a {@link Generator}. */
+/** The generators, by handler. As a rest parameter, `past` is never undefined, yet each is a {@link Generator}. */
 type Generators<Handlers, All> = {
   readonly [Name in keyof Handlers]?: GeneratorWithPast<InputOf<Handlers[Name]>, All>;
 };
-/** The condition always holds. It makes the compiler resolve `Value` before it reads the generator, so `random.pick` keeps the literals of an enum. */
+/** A generator with `past`. The condition makes `Value` resolve first, so `random.pick` keeps an enum's literals. */
 type GeneratorWithPast<Value, All> = [Value] extends [unknown]
   ? ((random: Random, ...past: Past<All>[]) => Value) | Arbitrary<Value>
   : never;
@@ -58,7 +58,7 @@ export type MachineStep<Handlers = AnyHandlers> = {
   [Name in keyof Handlers & string]: {
     readonly name: Name;
     readonly input: ValidInputOf<Handlers[Name]>;
-    /** Undefined if it threw. */
+    /** The call's result; undefined if it threw. */
     readonly result: ResultOf<Handlers[Name]> | undefined;
     readonly error: unknown;
     /** `context.now` of the last command. */
@@ -70,11 +70,11 @@ export type MachineStep<Handlers = AnyHandlers> = {
 export interface StepContext<State = unknown, Caller = unknown> {
   /** The state before the call. It costs nothing unless a condition reads it. */
   readonly before: State;
-  /** As the machine's schema `caller` returned it. */
+  /** The call's caller, as the machine's schema `caller` returned it. */
   readonly caller: Caller | undefined;
 }
 
-/** `step` is undefined for the first state, and for a migrated one. */
+/** Conditions on a state, by name. `step` is undefined for the first state, and for a migrated one. */
 type Conditions<State, C, Q, Caller> = Readonly<
   Record<string, (state: State, step?: (MachineStep<C> | MachineStep<Q>) & StepContext<State, Caller>) => unknown>
 >;
@@ -84,21 +84,21 @@ export interface ExampleCall {
   readonly name: string;
   readonly input?: unknown;
   readonly caller?: unknown;
-  /** An ISO 8601 time. Default: that of the call before, and at first 2030-01-01. */
+  /** The call's `context.now`, as an ISO 8601 time. Default: that of the call before, and at first 2030-01-01. */
   readonly now?: string;
-  /** Default: one more than that of the step before. */
+  /** The call's `context.index`. Default: one more than that of the step before. */
   readonly index?: number;
   /** Seeds `context.random()`. Default: the position in the example. */
   readonly seed?: number;
-  /** "timer": it runs only if it is due. "query": for a query with the name of a command. */
+  /** "timer" makes the call run only if it is due. "query" is for a query that has the name of a command. */
   readonly kind?: "timer" | "query";
-  /** A schema is meant to refuse the call, so that causes no warning. */
+  /** Set if a schema is meant to refuse the call, so that the refusal causes no warning. */
   readonly invalid?: boolean;
 }
 
 /** A cluster run, as a failure prints it. With only a seed, the run is drawn from the options. */
 export interface ClusterExample {
-  /** Calls and faults. */
+  /** The run's calls and faults. */
   readonly steps?: readonly object[];
   readonly cluster?: object;
   readonly seed: number;
@@ -111,13 +111,13 @@ export type Example = readonly (ExampleCall | "upgrade")[] | ClusterExample;
 export interface ProgramContext<Outside = unknown> {
   /** The world that all processes of the run share. */
   readonly outside: Outside;
-  /** Another sequence in each process. */
+  /** A seeded source of random numbers, with another sequence in each process. */
   readonly random: Random;
   /** Waits in virtual time. The process may pause or die meanwhile. */
   sleep(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** The options of `simulate`, with generators. For others, use `Partial<SimulateOptions>`. */
+/** The options of `simulate`, with generators. For options without them, use `Partial<SimulateOptions>`. */
 export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown>
   extends GivenOptions<State, C, Q, Outside, Caller> {
   readonly generate: Generators<C, C & Q> & Generators<Q, C & Q>;
@@ -134,7 +134,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly invariants?: Conditions<State, C, Q, Caller>;
   /** Conditions by name. Each must be true at least once in all runs, which shows that the generators reach it. */
   readonly sometimes?: Conditions<State, C, Q, Caller>;
-  /** Runs that failures have printed. They come first. */
+  /** Runs that earlier failures have printed. They are replayed before any random run. */
   readonly examples?: readonly Example[];
   /** Makes the world that all processes of a cluster run share. */
   readonly outside?: () => Outside;
@@ -150,7 +150,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
    * is always compared whole.
    */
   readonly view?: (state: State) => unknown;
-  /** Decides all runs. Default 1. */
+  /** The seed that decides all runs. Default 1. */
   readonly seed?: number;
   /**
    * The number of cluster runs. More runs also lengthen the solo search. Default: as many as fit `seconds`, or else 2, and 1 with
@@ -161,9 +161,9 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly seconds?: number;
   /** The size of the cluster, 1 to 7. Default: mostly 3, sometimes 5. */
   readonly members?: number;
-  /** "all", "none", or names with commas between, each perhaps with a factor: "power,partition:3". Default "all". */
+  /** The faults to inject: "all" (the default), "none", or names with optional factors, as in "power,partition:3". */
   readonly faults?: string | readonly string[];
-  /** The option of your real members. With it, a program's idempotency keys expire. Default: they never do. */
+  /** The option `keys` of your real members, with which a program's idempotency keys expire. Default: never. */
   readonly keys?: KeySettings | undefined;
   /** Settings that your real members all share, so that the simulated ones do too. */
   readonly alike?: readonly Setting[];

@@ -10,6 +10,7 @@ import { expectMachine, type Machine } from "../../host/machine/machine.js";
 import { expectMigrations } from "../../host/machine/sqlite/schema/migration-list.js";
 
 /**
+ * Turns an `upgradeFrom` that names a bundle's directory into an upgrade between loaded machines.
  * @returns the machine and the options of the same upgrade without bundles
  * @throws {RangeError} if real members would not activate the machine
  */

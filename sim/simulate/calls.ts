@@ -10,11 +10,11 @@ export interface Recipe {
   readonly draws: readonly number[];
   /** The ids of the earlier calls whose results or inputs it took. */
   readonly links: readonly number[];
-  /** For each link of a schema's input: the value that it took, and its place in the earlier call, or "" for the initial state. */
+  /** For each link of a schema's input: the value taken, and its path in the earlier call ("": the initial state). */
   readonly reused: readonly ({ readonly path: string; readonly value: unknown } | undefined)[];
-  /** Set for an arbitrary, which lists simpler values itself: the ones that were taken, and the number that it now offers. */
+  /** Set for a fast-check arbitrary: the simpler values that shrinking has taken, and how many it now offers. */
   readonly shrinks?: { readonly path: readonly number[]; readonly offered: number } | undefined;
-  /** The input must be made again when the call runs: it depends on the past, or the recipe was edited. */
+  /** Whether the input must be made again when the call runs: it depends on the past, or the recipe was edited. */
   readonly isOpen: boolean;
 }
 
@@ -23,41 +23,41 @@ export interface Arguments {
   readonly caller?: unknown;
 }
 
-/** Its arguments are those before the machine's schemas have seen them. */
+/** A call of a command or a query in a run. Its arguments are those before the machine's schemas have seen them. */
 export interface Call extends Arguments {
   readonly kind: "command" | "query";
-  /** Unique in a run. */
+  /** The call's id, which is unique in a run. */
   readonly id: number;
   readonly name: string;
-  /** 32 bits. It seeds `context.random()`, so the call draws the same numbers when others are removed. */
+  /** The 32-bit seed of `context.random()`, so that the call draws the same numbers when others are removed. */
   readonly seed: number;
-  /** Undefined for the calls of timers, programs and examples. */
+  /** How a generator made the input; undefined for the calls of timers, programs and examples. */
   readonly recipe?: Recipe | undefined;
-  /** The machine's `due` has asked for it. */
+  /** Whether a timer in the machine's `due` has asked for the call. */
   readonly isTimer?: boolean;
-  /** An example expects a schema to refuse it. */
+  /** Whether an example expects a schema to refuse the call. */
   readonly invalid?: boolean | undefined;
 }
 
-/** Stands for the name of a call where callers are meant. */
+/** The name under which the generator of callers is listed among those of commands and queries. */
 export const CALLER = "the caller";
 
-/** A deeper value goes through the codec, which also refuses a cycle. */
+/** The deepest value that is copied directly. A deeper one goes through the codec, which also refuses a cycle. */
 const MAX_QUICK_DEPTH = 12;
 const NOT_QUICK = Symbol("needs the codec");
 
-/** Such as `command "push"`. */
+/** Names a call in a message, such as `command "push"`. */
 export function subjectOf({ kind, name }: Pick<Call, "kind" | "name">): string {
   return `${kind} "${name}"`;
 }
 
-/** How to give a call a generator. */
+/** The advice, for a message, on how to give a call a generator. */
 export function adviceFor(name: string): string {
   if (name === CALLER) return "Add the option { caller: (random) => … }";
   return `Add the options { generate: { ${name}: (random) => … }, fromSchemas: true }`;
 }
 
-/** `context.random` of a call. Most commands draw nothing. */
+/** Makes `context.random` for a call. The generator is created at the first draw, as most commands draw nothing. */
 export function lazyRandom(seed: number, onFirstDraw?: () => void): () => number {
   let random: Random | undefined;
   return () => {

@@ -19,12 +19,13 @@ import { SETUP_INDEX, type SoloStep } from "./solo/steps.js";
 const FIELDS = ["name", "input", "caller", "now", "index", "seed", "kind", "invalid"];
 const HINT = "give an entry that a failure has printed";
 
-/** @throws {TypeError | RangeError} that names the entry */
+/** Reads all entries of the option `examples`. Throws a TypeError or RangeError that names a bad entry. */
 export function readExamples(simulation: Simulation): (SoloStep[] | Plan | number)[] {
   return simulation.examples.map((example, at) => readExample(`examples[${at}]`, example, simulation));
 }
 
 /**
+ * Reads one entry of the option `examples`.
  * @param what such as "examples[2]"
  * @returns the steps of a solo run, or the plan or the seed of a cluster run
  * @throws {TypeError | RangeError}
@@ -61,7 +62,7 @@ function readExample(what: string, example: Example, simulation: Simulation): So
   });
 }
 
-/** Runs skip a call that a schema refuses. An example then no longer tests what it was saved for, so its first such call gets a warning. */
+/** Warns of an example's first call that a schema refuses. Runs skip it, so the example may no longer test anything. */
 export async function noteInvalidCall(simulation: Simulation, what: string, example: SoloStep[] | Plan): Promise<void> {
   const { coverage, machine, previous = machine } = simulation;
   const isSolo = Array.isArray(example);
@@ -82,7 +83,7 @@ export async function noteInvalidCall(simulation: Simulation, what: string, exam
   }
 }
 
-/** @param usesSeed whether a step has drawn random numbers */
+/** Prints a solo run's steps as an example. `usesSeed` says whether a step has drawn random numbers. */
 export function printExample(
   steps: readonly SoloStep[],
   { commands }: Machine,
@@ -107,7 +108,7 @@ export function printExample(
   return sourceOf(entries);
 }
 
-/** Plain data as JavaScript. */
+/** Prints plain data as JavaScript source. */
 export function sourceOf(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (!isObject(value)) return inspect(value);

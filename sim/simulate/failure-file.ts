@@ -11,15 +11,15 @@ export const failureSchema = v.object({
   states: v.array(v.string()),
   steps: v.array(
     v.object({
-      /** In ms of virtual time. */
+      /** When the step happened, in ms of virtual time. */
       at: v.number(),
       kind: v.picklist(["call", "fault", "state"]),
-      /** Null for a step of the whole cluster, 0 for the model. */
+      /** The id of the step's member; null for a step of the whole cluster, 0 for the model. */
       member: v.nullable(v.number()),
       text: v.string(),
       /** The number of commands that the member has applied. */
       position: v.optional(v.number()),
-      /** The member's state after it, as a position in `states`. */
+      /** The member's state after the step, as a position in `states`. */
       state: v.optional(v.number()),
     }),
   ),
@@ -34,7 +34,7 @@ const UNITS = [
   ["s", 1e3],
 ] as const;
 
-/** In the largest unit that is exact, or that gives at least three digits. */
+/** Formats a duration in the largest unit that is exact, or that gives at least three digits. */
 export function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= 100 * each || (ms > each && ms % each === 0)) ?? ["ms", 1];
   return `${Math.round(ms / size)} ${unit}`;

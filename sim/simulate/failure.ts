@@ -10,7 +10,7 @@ export interface Failure {
   readonly seed: number;
   readonly rule: string;
   readonly explanation: string;
-  /** Undefined if no single run is to blame. */
+  /** The failing run, for the explorer; undefined if no single run is to blame. */
   readonly file: FailureFile | undefined;
 }
 
@@ -18,7 +18,7 @@ export function failureOf(machine: string, seed: number, run: FailedRun): Failur
   return { seed, rule: run.finding.rule, explanation: explain(machine, run), file: failureFileOf(machine, seed, run) };
 }
 
-/** Call it after the last run. */
+/** The failure for goals that no run has reached, if there are any. Call it after the last run. */
 export function failureOfCoverage(machine: string, seed: number, coverage: Coverage): Failure | undefined {
   const finding = checkCoverage(coverage);
   return finding && { seed, rule: finding.rule, explanation: `Machine "${machine}": ${finding.text}`, file: undefined };

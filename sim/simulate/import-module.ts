@@ -5,10 +5,10 @@ import { pathToFileURL } from "node:url";
 import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
 
 const TYPESCRIPT = /\.[cm]?tsx?$/;
-/** Node's errors for TypeScript that it cannot strip, or whose imports need a loader. */
+/** Matches Node's error codes for TypeScript that it cannot strip, or whose imports need a loader. */
 const NEEDS_LOADER = /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED)/;
 
-/** @throws the module's error, with a hint if it is TypeScript that nothing here can load */
+/** Imports the user's module. Its error gets a hint if it is TypeScript that nothing here can load. */
 export async function importModule(url: string): Promise<Record<string, unknown>> {
   const isTypeScript = TYPESCRIPT.test(url);
   if (isTypeScript) await registerTsx(url);
@@ -20,7 +20,7 @@ export async function importModule(url: string): Promise<Record<string, unknown>
   }
 }
 
-/** A thread inherits Node's flags, and so most loaders. But `--import tsx` applies only to the main thread. */
+/** Registers tsx in this thread, if installed. Threads inherit most loaders, but not `--import tsx`. */
 async function registerTsx(url: string): Promise<void> {
   const require = createRequire(url);
   let manifest: string;

@@ -18,7 +18,7 @@ export class LoneStore {
   isSqlite = false;
   #store: StateStore | undefined;
 
-  /** @param isTransient whether SQLite keeps its database in memory. The store can then be opened only once, and has no snapshots */
+  /** With `isTransient`, SQLite keeps its database in memory. The store then opens only once, and has no snapshots. */
   constructor(
     private readonly id: number,
     readonly isTransient = false,
@@ -78,7 +78,7 @@ export class LoneStore {
     );
   }
 
-  /** For a command of an atomic machine that has thrown. */
+  /** Undoes a command of an atomic machine, after it has thrown. */
   undoCommand(): void {
     this.#store?.durability?.isolation?.undoCommand();
   }

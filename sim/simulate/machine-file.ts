@@ -12,10 +12,11 @@ import { importModule } from "./import-module.js";
 import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
 
 const FORM = "export machine, and perhaps invariants and generate, from a module";
-/** Other exports are ignored, so with one of these slips every run would pass unchecked. */
+/** Likely misspellings of exports. Unknown exports are ignored, so with one of these every run would pass unchecked. */
 const SLIPS = { invariant: "invariants", sometime: "sometimes", atend: "atEnd" };
 
 /**
+ * Loads the machine and the options of `simulate` from a module.
  * @param overrides from the command line
  * @throws {Error} that names the file
  */

@@ -2,7 +2,7 @@
 
 import { isPromise, type MaybePromise } from "../../host/machine/machine.js";
 
-/** Stays synchronous unless the value is a promise: some stores allow no `await` in a transaction. */
+/** Calls `next` with a value, synchronously unless it is a promise: some stores allow no `await` in a transaction. */
 export function andThen<Value, Result>(
   value: MaybePromise<Value>,
   next: (value: Value) => MaybePromise<Result>,

@@ -16,13 +16,13 @@ import { keepingDefault } from "./inputs/parameters.js";
 import { type Sources, sourcesOf } from "./inputs/sources.js";
 import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
 
-/** These destroy data that a quorum has acknowledged, which no machine survives. */
+/** The faults that destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
 
-/** Only the world of nodes knows which copies of an entry remain. To a machine, the repair is that of `bit-rot`. */
+/** Faults left to the world of nodes, which knows what copies remain. To a machine, the repair is that of `bit-rot`. */
 const NODES_ONLY: readonly HostFault[] = ["scattered-rot"];
 
-/** `clock`: the time of day jumps, on one member or on all. */
+/** A fault that `simulate` can inject. With `clock`, the time of day jumps, on one member or on all. */
 export type MachineFault = HostFault | "clock";
 export const MACHINE_FAULTS: readonly MachineFault[] = [
   ...HOST_FAULTS.filter((fault) => !BEYOND_MODEL.includes(fault) && !NODES_ONLY.includes(fault)),
@@ -36,9 +36,9 @@ export interface Simulation extends Variation {
   readonly machine: Machine;
   readonly previous: Machine | undefined;
   readonly sources: Sources;
-  /** Filled before the first run. */
+  /** The texts and numbers of the initial state, for inputs to reuse. Filled before the first run. */
   readonly initialValues: InitialValues;
-  /** The commands and queries that have a source. */
+  /** The commands and queries that have a source of inputs. */
   readonly generated: readonly Pick<Call, "kind" | "name">[];
   readonly invariants: readonly Condition<(MachineStep & StepContext) | undefined>[];
   readonly sometimes: readonly Condition<(MachineStep & StepContext) | undefined>[];
@@ -46,7 +46,7 @@ export interface Simulation extends Variation {
   readonly examples: readonly Example[];
   readonly outside: SimulateOptions["outside"];
   readonly program: SimulateOptions["program"];
-  /** Every run updates it. */
+  /** The goals that no run has reached yet. Every run updates them. */
   readonly coverage: Coverage;
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
@@ -54,7 +54,7 @@ export interface Simulation extends Variation {
   readonly keys: SimulateOptions["keys"];
   readonly machineFile: MachineFile | undefined;
   readonly harmlessReads: readonly string[];
-  /** In fast solo runs: SQLite keeps its database in memory. */
+  /** Set in fast solo runs, where SQLite keeps its database in memory. */
   readonly isTransient?: boolean;
   /** In replays: an object that no state may hold; see shared-objects.ts. */
   readonly sharedObject?: object;
@@ -81,7 +81,7 @@ export const TEST_FIELDS = [
   "upgradeFrom",
 ];
 
-/** @throws {TypeError | RangeError} that names the option */
+/** Checks the arguments of `simulate`. Throws a TypeError or RangeError that names a bad option. */
 export function checkSimulation(machine: Machine, options: GivenOptions): Simulation {
   expectMachine("the first argument of simulate", machine);
   expectObject("the options object of simulate", options);

@@ -10,7 +10,7 @@ const OTHER_REASONS = "other reasons";
 const REASON_FIELDS = ["reason", "error", "message", "code"];
 const WORD_WITH_DIGITS = /[\w-]*\d(?:[.:]?[\w-])*/g;
 
-/** Such as "throws Error: room … is full". The call's strings and all numbers are left out, or each call would have its own reason. */
+/** A refusal's reason without its strings and numbers, so that calls share it: "throws Error: room … is full". */
 export function reasonOfRefusal({ caller, input }: Call, outcome: Outcome): string {
   const [verb, value] = "error" in outcome ? ["throws", outcome.error] : ["returns", outcome.result];
   let text = textOf(value);

@@ -8,26 +8,26 @@ import { changeLine, differencesOf, show } from "./checks/difference.js";
 import type { Finding } from "./checks/finding.js";
 import { type FailureFile, formatDuration } from "./failure-file.js";
 
-/** A call or a fault. */
+/** A call or a fault, as the report of a failing run lists it. */
 export type Listed = FailureFile["steps"][number];
 
 /** A state of a member, for the explorer. */
 export interface Moment {
-  /** In ms of virtual time. */
+  /** When the member had this state, in ms of virtual time. */
   readonly at: number;
-  /** 0 for the model. */
+  /** The member's id; 0 for the model. */
   readonly member: number;
-  /** Members at the same position should have the same state. */
+  /** The number of commands applied. Members at the same position should have the same state. */
   readonly position: number;
   readonly text: string;
   /** The state as a failure shows it; undefined if it is not known. */
   shown(): unknown;
 }
 
-/** A solo run or a cluster run. */
+/** The description of a failing solo run or cluster run. */
 export interface Description {
   readonly counts: Readonly<Record<"command" | "query" | "fault" | "upgrade", number>>;
-  /** Such as "3 members". */
+  /** The run's setup in words, such as "3 members". */
   readonly setting: string;
   readonly timeline: readonly (Listed | Moment)[];
   /** The states around the last change, as a failure shows them; undefined if they are not known. */
@@ -38,21 +38,21 @@ export interface Description {
 
 export interface FailedRun extends Description {
   readonly finding: Finding;
-  /** The budget of shrinking has ended. */
+  /** Whether the budget of shrinking has run out, so that a smaller run may exist. */
   readonly isCutShort: boolean;
 }
 
-/** A longer list shows its first steps and its last. */
+/** How many steps a report shows from the start and from the end of a long run. */
 const [FIRST_LISTED, LAST_LISTED] = [10, 40];
 const MAX_CHANGES = 8;
-/** The file has the states of so many last steps. */
+/** The failure's file has the states of this many last steps. */
 const MAX_STATES = 400;
-/** One value a line, so that the explorer can mark the lines that differ. */
+/** The format of a state in the explorer: one value a line, so that the lines that differ can be marked. */
 const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 16_384 };
-/** Bytes, as that format shows them. */
+/** Matches the bytes of a Uint8Array, as `inspect` lists them with {@link STATE_FORMAT}. */
 const LISTED_BYTES = /(?<=Uint8Array\(\d+\) \[\n)( +)[\d,\s]*\d(?=\n *\])/g;
 
-/** The failure, and the steps that lead to it. */
+/** The text that explains a failure, with the steps that lead to it. */
 export function explain(machine: string, run: FailedRun): string {
   const { command, fault, query, upgrade } = run.counts;
   const counts = [
@@ -125,7 +125,7 @@ export function jumpText(ms: number): string {
   return `the time of day jumps ${ms < 0 ? "back" : "ahead"} by ${formatDuration(Math.abs(ms))}`;
 }
 
-/** "no run", "1 run", "2 runs". */
+/** A count with its noun: "no run", "1 run", "2 runs". */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${count === 0 ? "no" : count} ${count === 1 || count === 0 ? one : many}`;
 }

@@ -13,23 +13,26 @@ import type { FailedRun } from "./report.js";
 import { SoloSearch } from "./solo/search.js";
 import { addSummary, countOutcome, emptySummary, type SimulationSummary } from "./summary.js";
 
-/** The unit of solo runs. The cost decides, so a seed gives the same search everywhere. The CPU time only bounds very slow handlers. */
+/**
+ * One share of the budget for solo runs. The cost decides, so that a seed gives the same search everywhere. The CPU
+ * time only bounds very slow handlers.
+ */
 const SHARE = { cost: 10_000, ms: 1000 };
-/** A call takes longer in some kinds of machines. Their shares cost less, so that a usual one needs under half the time. */
+/** The cost of a share, by kind of machine. It is lower for slow kinds, so a usual share needs under half its time. */
 const SHARE_COSTS = { inMemory: SHARE.cost, wasm: 4000, sqlite: 5000, durable: SHARE.cost };
-/** These are spent before the first cluster run. Of a budget of time, they take at most half. */
+/** The shares of solo runs before the first cluster run. Of a budget of time, they take at most half. */
 const EARLY_SHARES = 20;
-/** Solo runs find the bugs of logic. Only a program, an upgrade or a store of the user depends much on the faults of a cluster. */
+/** The default numbers of cluster runs. Only a program, an upgrade or a user's store depends much on their faults. */
 export const DEFAULT_RUNS = { sqlite: 1, few: 2, many: 20 };
-/** For each further cluster run that the user asks for. */
+/** The shares of solo runs that come with each further cluster run that the user asks for. */
 const SHARES_PER_RUN = 5;
-/** If only time limits a simulation, solo runs get so many times the time of cluster runs. */
+/** If only time limits a simulation, solo runs get this multiple of the time of cluster runs. */
 const SOLO_TIME_RATIO = { few: 3, many: 0.5 };
-/** About a twentieth of a usual search. */
+/** The fewest commands of solo runs that count as a search, by kind of machine: about a twentieth of a usual one. */
 const MIN_SOLO_COMMANDS = { inMemory: 10_000, wasm: 1500, sqlite: 1000, durable: 200 };
-/** A slow ORM leaves SQLite about a thousand commands, which is too few with or without an upgrade. */
+/** The fewest solo commands on SQLite if time has cut the search short. A slow ORM gets about 1,000: too few. */
 const MIN_SQLITE_COMMANDS_IF_CUT_SHORT = 2000;
-/** With an upgrade, most of the time goes to comparisons, so a usual search has so many times fewer commands. */
+/** With an upgrade, most time goes to comparisons, so a usual search has fewer commands by this factor. */
 const UPGRADE_SLOWDOWN = 4;
 const CUT_SHORT =
   "the search was too short, because its limit of CPU time ended it. A faster computer tries more calls, and may find more bugs. Make the commands and invariants faster and the state smaller, or set the option seconds";
@@ -37,7 +40,7 @@ const CUT_SHORT =
 /** The limits that the user has given. */
 export interface Limits {
   readonly runs: number | undefined;
-  /** On the clock of `realTime`; infinite if there is none. */
+  /** When the simulation must end, on the clock of `realTime`; infinite if there is no limit. */
   readonly deadline: number;
 }
 
@@ -67,7 +70,7 @@ export class Search {
     return DEFAULT_RUNS[(program ?? previous) ? "many" : this.#solo.isSqlite ? "sqlite" : "few"];
   }
 
-  /** @param seed the one that a failure names; any seed repeats an example */
+  /** Runs the option `examples`. `seed` is only for a failure to name, because any seed repeats an example. */
   async runExamples(seed: number): Promise<Failure | undefined> {
     const { simulation } = this;
     for (const [at, example] of readExamples(simulation).entries()) {
@@ -105,7 +108,7 @@ export class Search {
     return run && failureOf(this.simulation.machine.name, seed, run);
   }
 
-  /** @param run counts from 1 */
+  /** The budget of the solo runs before a cluster run, whose number counts from 1; undefined for none. */
   #soloBudget(run: number): typeof SHARE | undefined {
     const { deadline, runs } = this.limits;
     if (runs !== undefined) return run > DEFAULT_RUNS.few ? this.#shares(SHARES_PER_RUN) : undefined;
@@ -166,7 +169,7 @@ export class Search {
     return finding && explain(this.simulation, result);
   }
 
-  /** A run lets nothing else happen in the process. Between two, the test runner's timers and messages can. */
+  /** Does a run after a tick of the event loop. The test runner's timers and messages can run only between runs. */
   async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     await yieldToEventLoop();
     return intercepted(work);

@@ -15,11 +15,11 @@ import { DEFAULT_RUNS, Search } from "./search.js";
 import { emptySummary, type SimulationSummary } from "./summary.js";
 
 const DEFAULT_SEED = 1;
-/** Later runs focus on the kinds of faults that have not occurred yet. */
+/** The number of first runs that are left to chance. Later ones focus on faults that have not occurred yet. */
 const UNDIRECTED_RUNS = 10;
-/** A smaller cluster cannot have every kind of fault. */
+/** The smallest cluster that can have every kind of fault. */
 const MIN_MEMBERS_FOR_ALL_FAULTS = 3;
-/** A bound on the default, far above what any seed needs. */
+/** The most cluster runs without a limit from the user: far more than any seed needs to meet every kind of fault. */
 const MAX_DEFAULT_RUNS = 200;
 
 /** A run of {@link simulate} has broken a rule. The message explains it. */
@@ -91,7 +91,7 @@ async function findFailure(
   return undefined;
 }
 
-/** Many runs go on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
+/** The number of cluster runs. A long default goes on until every kind of fault has occurred, if all of them can. */
 function runLimit({ defaultRuns }: Search, options: SimulateOptions, lacksFaults: boolean): number {
   const { faults, members, runs, seconds } = options;
   if (runs !== undefined || seconds !== undefined) return runs ?? Number.POSITIVE_INFINITY;

@@ -12,29 +12,32 @@ interface CommandOutcomes {
 /** The totals of a simulation. The fields up to `digest` describe its cluster runs. */
 export interface SimulationSummary {
   runs: number;
-  /** Commands that took effect, and those of them that threw. */
+  /** The number of commands that took effect, including those that threw. */
   commands: number;
   errors: number;
   queries: number;
-  /** The clusters' time. */
+  /** The virtual time of all cluster runs together. */
   virtualSeconds: number;
   /** How often each fault was injected, and each rare path reached. */
   readonly counts: Record<string, number>;
-  /** Of all events of the last run. The same options give the same digest. */
+  /** A hash of all events of the last run. The same options give the same digest. */
   digest: string;
   soloRuns: number;
   soloCommands: number;
-  /** The time limit has ended the solo runs, so a faster computer would have tried more calls. */
+  /** Whether the time limit has ended the solo runs, so that a faster computer would have tried more calls. */
   isSoloCutShort: boolean;
-  /** By command, in solo and cluster runs. A command refuses by throwing, or by returning a result such as `false` or `{ ok: false }`. */
+  /**
+   * How often each command succeeded and refused, in solo and cluster runs. A command refuses by throwing, or by
+   * returning a result such as `false` or `{ ok: false }`.
+   */
   readonly outcomes: Record<string, CommandOutcomes>;
-  /** Such as a call that never succeeded, or a read of a clock that showed no effect. */
+  /** The warnings, such as of a call that never succeeded, or of a read of a clock that showed no effect. */
   warnings: string[];
 }
 
 const TOTALS = ["runs", "commands", "errors", "queries", "virtualSeconds", "soloRuns", "soloCommands"] as const;
 
-/** @param commands are listed even if they never run */
+/** A summary of no runs. It lists the given commands, so that they appear even if they never run. */
 export function emptySummary(commands: object = {}): SimulationSummary {
   return {
     runs: 0,

@@ -16,7 +16,7 @@ export interface WorkerTask {
   readonly seed: number;
   readonly runs: number;
   readonly givenRuns: number | undefined;
-  /** In ms since 1970. */
+  /** The time after which no run starts, in ms since 1970. */
   readonly deadline: number;
   /** The number of runs that all workers have taken. */
   readonly taken: BigInt64Array;
@@ -24,7 +24,7 @@ export interface WorkerTask {
 
 export interface WorkerReport {
   readonly machine: string;
-  /** Of all runs of this worker so far. */
+  /** The goals that none of this worker's runs has reached so far. */
   readonly coverage: Coverage;
   readonly summary: SimulationSummary;
   readonly failure: Failure | undefined;

@@ -9,11 +9,11 @@ import { withVariables } from "./wasm-state.js";
 
 /** A copy of the machine: a member's process, or the model. */
 export interface Runner {
-  /** "member 2", or "the model". */
+  /** The runner's name in messages: "member 2", or "the model". */
   readonly name: string;
-  /** How it came by its state, unless it has applied every command: "restored a snapshot". */
+  /** How the runner got its state, such as "restored a snapshot"; undefined if it has applied every command. */
   readonly origin: string | undefined;
-  /** Completes a sentence about it, if its origin suggests why it differs. */
+  /** The end of a sentence that explains why the runner differs, if its origin suggests a cause. */
   readonly diagnosis?: string;
 }
 
@@ -21,19 +21,19 @@ export interface Execution {
   readonly runner: Runner;
   readonly code: Machine;
   readonly outcome: Outcome;
-  /** The state afterwards; undefined if it is not compared. */
+  /** The state after the call; undefined if it is not compared. */
   readonly state?: unknown;
 }
 
 const VERSIONS_DIFFER = "the two versions treat it differently, so the new one needs the old one as previous";
 const NEEDS_VERSION = "raise the version, and give the old machine as previous";
 
-/** A member that has applied every command. */
+/** The runner for a member that has applied every command itself. */
 export function runnerOf(id: number): Runner {
   return { name: `member ${id}`, origin: undefined };
 }
 
-/** @param subject such as `command "push"` */
+/** Checks that two executions of a call have the same outcome and state. `subject` is such as `command "push"`. */
 export function checkAgreement(subject: string, first: Execution, second: Execution): Finding | undefined {
   const inBytes = first.state === undefined ? undefined : findStateDifference(first.state, second.state);
   const named = ({ code, state }: Execution) => withVariables(code, state);
@@ -76,7 +76,7 @@ export function lacksCommand(name: string): Finding {
   };
 }
 
-/** An error is compared by its name, its message and its fields. */
+/** The first difference between two outcomes. An error is compared by its name, its message and its fields. */
 export function differenceOfOutcomes(one: Outcome, other: Outcome): Difference | undefined {
   if ("result" in one && "result" in other && Object.is(one.result, other.result)) return undefined;
   if ("result" in one !== "result" in other)
@@ -85,7 +85,7 @@ export function differenceOfOutcomes(one: Outcome, other: Outcome): Difference |
   return difference && { ...difference, path: difference.path.slice(".".length) };
 }
 
-/** Plain data, also for an error. */
+/** An outcome as plain data that can be compared, even if it is an error. */
 export function comparable(outcome: Outcome): Outcome {
   if ("result" in outcome) return outcome;
   const { error } = decodeOutcome(encodeError(outcome.error)) as { error: unknown };

@@ -11,9 +11,9 @@ import type { Finding } from "./finding.js";
 import { hintOfReads } from "./unchecked-reads.js";
 
 export const DISAGREEMENTS = ["agreement", "digests"];
-/** Each place takes a replay. */
+/** The most places in the code that are tried as the cause of a disagreement. Each takes a replay. */
 const MAX_PLACES = 16;
-/** A shorter value could be in a state by chance. */
+/** The shortest read value that is searched for in a state. A shorter one could be there by chance. */
 const MIN_DISTINCT_LENGTH = 7;
 
 const HINTS: Readonly<Record<Aspect, string>> = {
@@ -25,7 +25,7 @@ const HINTS: Readonly<Record<Aspect, string>> = {
   rowOrder: "add an ORDER BY that leaves no ties",
 };
 
-/** @returns the finding with its cause, if that is a read */
+/** Replays a run to find the read that made members disagree. Returns the finding, with that cause if any. */
 export async function findCause(
   simulation: Simulation,
   finding: Finding,
@@ -51,7 +51,7 @@ export async function findCause(
   return finding;
 }
 
-/** A durable store may have no view, or one that hides a part. Equal stores may differ in their bytes, but none may hold a value that was read. */
+/** Checks that a durable store holds no value that came from a read. Its view may be missing, or hide a part. */
 export function checkStoredReads(reads: readonly Read[], contents: unknown): Finding | undefined {
   const read = findValue(reads, contents);
   return read && blame(read, { text: "\n  The store holds the value." });
@@ -77,7 +77,7 @@ export function placeOf({ caller, source, trace }: Read): string {
   return `${caller} ${source}${framesOf(trace)}`;
 }
 
-/** @param finding its first line is replaced */
+/** Makes the finding that names a read as the cause. It replaces the first line of the given finding. */
 export function blame({ aspect, caller, source, trace }: Read, { text }: Pick<Finding, "text">): Finding {
   const frames = aspect === "rowOrder" ? "" : framesOf(trace);
   const details = text.replace(/^.*/, "");

@@ -17,10 +17,10 @@ export interface Breach {
   readonly isAsync?: boolean;
 }
 
-/** Ends a condition that reads `step.before` where that is not known. The condition counts as not evaluated. */
+/** Thrown to end a condition that reads `step.before` where that is unknown. The condition counts as not evaluated. */
 export const NO_STATE_BEFORE = Symbol("no state before");
 
-/** `before` is no field, so a condition can print or spread a step without its cost. */
+/** The step that a condition gets. `before` is a getter, so printing or spreading a step does not compute it. */
 export class Step implements MachineStep, StepContext {
   readonly input: unknown;
   readonly caller: unknown;
@@ -94,6 +94,7 @@ export function findBreach<Argument>(
 }
 
 /**
+ * The finding for an invariant that does not hold.
  * @param where such as `after command "push"`
  * @param shown the state as a failure shows it; undefined if it cannot be shown
  */

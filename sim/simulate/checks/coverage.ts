@@ -6,9 +6,9 @@ import type { Finding } from "./finding.js";
 import { type InputPart, mergeParts } from "./input-parts.js";
 import type { UncheckedReads } from "./unchecked-reads.js";
 
-/** The goals that are still open, by name, each with its last obstacle. */
+/** The goals that no run has reached yet, by name, each with the last reason why it was missed. */
 export interface Coverage {
-  /** Conditions that were never true. */
+  /** The `sometimes` conditions that were never true. */
   readonly sometimes: Map<string, string>;
   /** Generated calls and timers that never succeeded. */
   readonly calls: Map<string, string>;
@@ -16,16 +16,16 @@ export interface Coverage {
   readonly unmet: Map<string, string>;
   /** Calls whose tag function has not returned a list yet. */
   readonly tags: Map<string, string>;
-  /** By call, one of its refusals. */
+  /** For each call's name, one of its refusals. */
   readonly refusals: Map<string, string>;
-  /** By call, and for {@link CALLER}, if all values come from the schema. */
+  /** The parts of the inputs, by call and for {@link CALLER}, where all values come from the schema. */
   readonly parts: Map<string, InputPart>;
-  /** No handler has run yet. */
+  /** Whether no handler has run yet. */
   lacksCalls: boolean;
-  /** A search with fewer was far too short. */
+  /** A solo search with fewer commands than this was far too short. */
   minSoloCommands: number;
   readonly reads: UncheckedReads;
-  /** By code and subject. */
+  /** The warnings so far, by code and subject. */
   readonly warnings: Map<string, Warning>;
 }
 
@@ -36,7 +36,7 @@ export interface Warning {
 
 type Source = Partial<Record<"generator" | "schema", unknown>>;
 
-/** As in inputs/sources.ts, which the checks do not import. */
+/** The part of `Sources` in inputs/sources.ts that coverage needs. The checks do not import that file. */
 interface Sources {
   readonly calls: ReadonlyMap<string, Source>;
   readonly caller: Source | undefined;
@@ -67,7 +67,7 @@ export function openGoals(sometimes: string[], sources: Sources, machine: Machin
   };
 }
 
-/** A query is not enough if the test generates commands. */
+/** Notes that a handler has run. A query does not count if the test generates commands. */
 export function noteCall(coverage: Coverage, kind: Call["kind"], generated: readonly Pick<Call, "kind">[]): void {
   coverage.lacksCalls &&= kind === "query" && generated.some((call) => call.kind === "command");
 }
@@ -77,7 +77,7 @@ export function noteWarning({ warnings }: Coverage, code: string, subject: strin
   if (!warnings.has(`${code} ${subject}`)) warnings.set(`${code} ${subject}`, { code, text });
 }
 
-/** The goals that neither has reached. */
+/** Merges two coverages: a goal stays open only if neither has reached it. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   const common = (part: "sometimes" | "calls" | "unmet" | "tags") =>
     new Map([...other[part]].filter(([name]) => one[part].has(name)));

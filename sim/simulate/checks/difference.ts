@@ -6,7 +6,7 @@ import { dataKindOf } from "../../../host/machine/plain-data.js";
 
 /** The first path at which two values differ, and both values there, as text. */
 export interface Difference {
-  /** Such as `.jobs[3].token`; empty if the values themselves differ. */
+  /** The path to the difference, such as `.jobs[3].token`; empty if the values themselves differ. */
   readonly path: string;
   readonly one: string;
   readonly other: string;
@@ -31,7 +31,7 @@ interface Pair {
   readonly one: unknown;
   readonly other: unknown;
   readonly parent?: Pair;
-  /** The step from the parent, made only if it is needed. */
+  /** Makes the step in the path from the parent to this pair, only if it is needed. */
   readonly step?: () => string;
 }
 
@@ -47,13 +47,13 @@ export function findDifference(one: unknown, other: unknown, comparison: Compari
   return first;
 }
 
-/** A difference by the definition of real members, which raise the alarm CORRUPT for it. */
+/** The first difference between two states, by the definition with which real members raise the alarm CORRUPT. */
 export function findStateDifference(one: unknown, other: unknown, isAligned = false): Difference | undefined {
   if (areEqualStates(one, other)) return undefined;
   return findDifference(one, other, { isOrdered: true, isAligned }) ?? { path: "", one: show(one), other: show(other) };
 }
 
-/** The first change of one state. */
+/** The first difference between a state before and after a change. Items of arrays are matched by their content. */
 export function findChange(before: unknown, after: unknown): Difference | undefined {
   return findStateDifference(before, after, true);
 }
@@ -62,7 +62,7 @@ export function changeLine({ one, other, path }: Difference): string {
   return `  state${path}: ${other === ABSENT_TEXT ? `${one} was deleted` : `${one} before, ${other} after`}`;
 }
 
-/** Without recursion, because a state may be deep or circular. */
+/** Yields the differences between two values, without recursion, because a state may be deep or circular. */
 export function* differencesOf(one: unknown, other: unknown, comparison: Comparison): Generator<Difference> {
   const compared = new Map<object, Set<unknown>>();
   const stack: Pair[] = [{ one, other }];
@@ -146,7 +146,7 @@ function alignedPairs(parent: Pair, one: unknown[], other: unknown[]): Pair[] {
 
 type Collection = Set<unknown> | Map<unknown, unknown>;
 
-/** Keys that are objects cannot be looked up in the other collection, so their entries are compared in order. */
+/** Pairs the entries of two maps or sets. Keys that are objects cannot be looked up, so they are paired in order. */
 function collectionPairs(parent: Pair, one: Collection, other: Collection): Pair[] {
   const isMap = "get" in one;
   const valueIn = (collection: Collection, key: unknown) => {

@@ -1,4 +1,4 @@
-/** A broken rule. */
+/** A rule that a run has broken, with the text that explains it. */
 export interface Finding {
   readonly rule: string;
   /** One sentence that names the call, then indented lines with the details. */

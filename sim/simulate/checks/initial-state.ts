@@ -4,7 +4,7 @@ import type { Machine } from "../../../host/machine/machine.js";
 import type { Finding } from "./finding.js";
 import { isConstant, pathsOf } from "./shared-objects.js";
 
-/** @param machine one whose state is plain data */
+/** Checks that two calls of `initial` share no object that can change. The machine's state must be plain data. */
 export function checkInitial(machine: Machine): Finding | undefined {
   const [one, other] = [pathsOf(machine.initial?.(undefined)), pathsOf(machine.initial?.(undefined))];
   const [, shared] = [...one].find(([object]) => other.has(object) && !isConstant(object)) ?? [];

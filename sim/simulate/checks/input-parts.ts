@@ -1,14 +1,14 @@
 /** Tracks the fields, list items and alternatives of a call's input, to name those that no accepted input had. */
 
-/** A node in the tree of one schema. It is plain data, so a worker can send it. */
+/** A field, list item or alternative in the tree of one schema. It is plain data, so a worker can send it. */
 export interface InputPart {
-  /** By their step in a path, such as ".coupon" or "[]". */
+  /** The parts inside this one, by their step in a path, such as ".coupon" or "[]". */
   readonly children: Map<string, InputPart>;
-  /** A command may refuse a constant by design, such as the status "new". So a constant only has to pass the schema. */
+  /** Whether the part is a constant, which only has to pass the schema: a command may refuse one by design. */
   isConstant: boolean;
   isAccepted: boolean;
   refusals: number;
-  /** Why one of the inputs was refused. */
+  /** Why one of the inputs with this part was refused. */
   reason: string;
 }
 
@@ -20,12 +20,12 @@ export function partOf(parts: Map<string, InputPart>, step: string): InputPart {
   return part;
 }
 
-/** @param explain is slow, so it is called ever more rarely */
+/** Counts a refusal for each part of an input. `explain` is slow, so it is called ever more rarely. */
 export function noteRefusal(parts: Iterable<InputPart>, explain: () => string): void {
   for (const part of parts) if (Number.isInteger(Math.log2(++part.refusals))) part.reason = explain();
 }
 
-/** A worker reports its totals again and again, so counts are not added up. */
+/** Merges a worker's tree of input parts into another. It reports its totals repeatedly, so counts are not added. */
 export function mergeParts(into: Map<string, InputPart>, from: Map<string, InputPart>): Map<string, InputPart> {
   for (const [step, { children, isAccepted, reason, refusals }] of from) {
     const part = partOf(into, step);

@@ -11,20 +11,20 @@ import { findStateDifference } from "./difference.js";
 import type { Finding } from "./finding.js";
 import { dataProblemOf } from "./states.js";
 
-/** The first refusal of a call is seldom a typical one, and describing each would be slow. */
+/** One refusal in this many is described: the first is seldom a typical one, and describing each would be slow. */
 const REFUSALS_PER_SAMPLE = 64;
 
 export function showRefusal(outcome: Outcome): string {
   return `${"result" in outcome ? "returns " : ""}${showOutcome(outcome)}`;
 }
 
-/** Null often means "not found", and 0 "no row has changed". Only the state can tell: see {@link noteEffect}. */
+/** Whether a command's result may mean a refusal, as null or 0 may. Only the state can tell: see {@link noteEffect}. */
 function mayBeRefusal({ isTimer, kind }: Call, outcome: Outcome): boolean {
   if (kind !== "command" || isTimer === true || "error" in outcome) return false;
   return outcome.result === null || outcome.result === 0;
 }
 
-/** A command with an ambiguous result has succeeded if it has changed the state. */
+/** Counts a command with an ambiguous result as a success if it has changed the state. */
 export function noteEffect({ calls }: Coverage, call: Call, outcome: Outcome, before: unknown, after: unknown): void {
   const isOpen = before !== undefined && calls.has(call.name) && mayBeRefusal(call, outcome);
   if (isOpen && findStateDifference(before, after) !== undefined) calls.delete(call.name);

@@ -23,7 +23,7 @@ export function findSharedObject({ text }: Finding, states: readonly unknown[]):
   })?.[0];
 }
 
-/** @param where such as `after command "push"` */
+/** Fails if the state holds an object that members share. `where` is such as `after command "push"`. */
 export function checkSharing(state: unknown, shared: object, where: string): Finding | undefined {
   const path = pathsOf(state).get(shared);
   if (path === undefined) return undefined;
@@ -33,12 +33,12 @@ export function checkSharing(state: unknown, shared: object, where: string): Fin
   };
 }
 
-/** `users[name].count++` changes one of these if the name is "__proto__" or "constructor". */
+/** The built-in objects that `users[name].count++` changes if the name is "__proto__" or "constructor". */
 const BUILT_INS = Object.entries({ "Object.prototype": Object.prototype, Object }).map(
   ([name, object]) => [name, object, new Set(Object.keys(object))] as const,
 );
 
-/** It also undoes the change, which would break the simulator and the other tests of the process. */
+/** Fails if a call has changed a built-in object. It undoes the change, which would break the whole process. */
 export function checkBuiltIns(subject: () => string): Finding | undefined {
   let finding: Finding | undefined;
   for (const [name, object, known] of BUILT_INS) {
@@ -69,7 +69,7 @@ function childrenOf(object: object): (readonly [step: string, child: unknown])[]
   return kind === "Array" || kind === "Set" ? [...(object as unknown[])].map((child, at) => [`[${at}]`, child]) : [];
 }
 
-/** Freezing does not protect the contents of a Map, a Set or a Date. */
+/** Whether an object is frozen, and so safe to share. Freezing does not protect a Map, a Set or a Date. */
 export function isConstant(object: object): boolean {
   return Object.isFrozen(object) && ["Object", "Array"].includes(dataKindOf(object) ?? "");
 }

@@ -12,7 +12,7 @@ import { changeLine, findChange } from "./difference.js";
 import type { Finding } from "./finding.js";
 import { withVariables } from "./wasm-state.js";
 
-/** @param where such as `after command "push"` */
+/** Fails unless a state is plain data. `where` is such as `after command "push"`. */
 export function checkPlainData(state: unknown, where: string): Finding | undefined {
   try {
     for (const _ of checkState(state, ""));
@@ -46,7 +46,7 @@ export function noteChangeBeforeThrow(
   noteWarning(coverage, "changed-then-threw", call.name, `${text}\n  ${hint}`);
 }
 
-/** A state that is not plain data cannot be copied, and is reported. */
+/** A deep copy of a state; undefined if it cannot be copied. Another check reports that it is not plain data. */
 export function copyState(state: unknown): unknown {
   try {
     return structuredClone(state);

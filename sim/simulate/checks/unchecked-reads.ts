@@ -7,12 +7,12 @@ import { type Call, subjectOf } from "../calls.js";
 import type { Read } from "../environment/environment.js";
 import { captureTrace, framesOf, libraryOf, ownerOf, stackOf } from "../environment/frames.js";
 
-/** Loggers, caches and metrics. A `Summary` of prom-client shuffles its samples in tdigest. */
+/** Loggers, caches and metrics, whose reads cause no warning. prom-client's `Summary` shuffles samples in tdigest. */
 const HARMLESS_PACKAGES = [
   ...["bunyan", "consola", "debug", "log4js", "logform", "pino", "tslog", "winston"],
   ...["lru-cache", "prom-client", "tdigest"],
 ];
-/** It reads the clock even for a complete date. */
+/** Matches luxon's parser in a stack trace. It reads the clock even for a complete date. */
 const LUXON_PARSER = /\bfromObject \(/;
 
 interface UncheckedRead extends Pick<Read, "caller" | "source"> {
@@ -21,7 +21,7 @@ interface UncheckedRead extends Pick<Read, "caller" | "source"> {
   readonly needsMachineFile: boolean;
 }
 
-/** By place in the code; undefined for a harmless one. */
+/** The reads of clocks, randomness or the process, by their place in the code; undefined for a harmless one. */
 export type UncheckedReads = Map<string, UncheckedRead | undefined>;
 
 interface Checked {
@@ -31,12 +31,12 @@ interface Checked {
   readonly coverage: { readonly reads: UncheckedReads };
 }
 
-/** Such as "Date.now() in luxon". It has no command, because any of several may be the first to fill a cache. */
+/** A read's name, such as "Date.now() in luxon". It names no command, as any may be the first to fill a cache. */
 function nameOfRead({ caller, source, trace }: Read): string {
   return `${source} in ${ownerOf(trace) ?? caller}`;
 }
 
-/** A read without a trace must be in progress. */
+/** Records a read for a later warning, unless it is harmless. A read without a trace must still be in progress. */
 export function noteRead(simulation: Checked, read: Read): void {
   const { coverage } = simulation;
   const place = `${read.caller} ${read.source} ${read.origin}`;
@@ -60,7 +60,7 @@ export function warningOfReads(unchecked: UncheckedReads): string | undefined {
   ].join("\n  ");
 }
 
-/** For a disagreement that a variable of the module causes, such as a library's pool of random bytes. */
+/** A hint that lists the reads, for a disagreement that a module's variable causes, such as a pool of random bytes. */
 export function hintOfReads(unchecked: UncheckedReads): string {
   const texts = distinctReads(unchecked).map(textOf);
   return texts.length === 0 ? "" : ["", "A module may keep a value that was read:", ...texts].join("\n  ");
@@ -72,7 +72,7 @@ function describeRead({ generated, machineFile }: Checked, read: Read): Unchecke
   return { name: nameOfRead(read), caller, source, frames: framesOf(trace), needsMachineFile };
 }
 
-/** Many callers may reach the same frames, as through a helper. */
+/** The reads with distinct stack frames. Many callers may reach the same frames, as through a helper. */
 function distinctReads(unchecked: UncheckedReads): UncheckedRead[] {
   const byFrames = new Map<string, UncheckedRead>();
   for (const read of unchecked.values())

@@ -6,9 +6,9 @@ import type { Coverage, Warning } from "./coverage.js";
 import { listRefusedParts } from "./input-parts.js";
 import { warningOfReads } from "./unchecked-reads.js";
 
-/** A command is rare below both rates, however long the search. One that can succeed only once in each run is not. */
+/** A command whose successes stay below both rates, per call and per run, gets a warning that it is hardly tested. */
 const RARE = { perCall: 0.01, perRun: 0.25 };
-/** A part of an input counts as untested if its calls should have succeeded so often. */
+/** A part of an input counts as untested if it never succeeded although this many successes were expected. */
 const MIN_EXPECTED_SUCCESSES = 25;
 const CALLER_ADVICE =
   '\n  If a caller must log in first, add the option { caller: (random, past) => past.result("login") }';

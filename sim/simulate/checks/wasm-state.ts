@@ -5,12 +5,12 @@ import { At } from "../../../host/wasm-machine/layout.js";
 import { isScalar, SCALAR_BYTES, type Scalar, type Shape } from "../../../host/wasm-machine/schema.js";
 import type { AnyWasmMachine, WasmState } from "../../../host/wasm-machine/wasm-machine.js";
 
-/** @returns the state itself for another kind of machine, and for a file that does not list its variables */
+/** A `.wasm` machine's state by its variables; unchanged for another machine, or a file that lists no variables. */
 export function withVariables(code: Machine, state: unknown): unknown {
   const variables = (code as Partial<AnyWasmMachine>).program?.file.variables;
   if (state === undefined || !variables?.length) return state;
   const memory = Buffer.from((state as WasmState).memory);
-  /** @param places the addresses of the values that are still to be read */
+  /** Reads a value of this shape. `places` are the addresses of the values that are still to be read. */
   const read = (shape: Shape, places: number[]): unknown => {
     if (typeof shape === "object" && "opaque" in shape) return undefined;
     if (typeof shape === "object" && "fields" in shape)

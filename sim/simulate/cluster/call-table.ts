@@ -4,10 +4,10 @@ import type { Machine } from "../../../host/machine/machine.js";
 import { type Call, copyValue } from "../calls.js";
 import { seedOfCall } from "./plan.js";
 
-/** Above the ids of planned calls. A command's id follows from its index, so all members find the same one. */
+/** The lowest id of an unplanned command. Its id follows from its index, so all members find the same one. */
 const FIRST_COMMAND_ID = 1 << 18;
 const FIRST_QUERY_ID = 1 << 19;
-/** A periodic timer would never catch up with a jump of a month, and the run would not end. */
+/** The most timers that fire in a run: a periodic timer would never catch up with a jump of a month. */
 const MAX_TIMERS = 200;
 
 export class CallTable {
@@ -43,7 +43,7 @@ export class CallTable {
     return this.#nextQueryId++;
   }
 
-  /** @param index undefined for a query */
+  /** Registers the call of a timer or a program. `index` is a command's index in the log; undefined for a query. */
   unplanned({ due }: Machine, name: string, input: unknown, index: number | undefined): Call {
     const id = index === undefined ? this.nextQueryId() : FIRST_COMMAND_ID + index;
     if (this.#calls.has(id)) return this.get(id);

@@ -21,7 +21,7 @@ const PAUSE = 100;
 const KEYED_CALLS = 8;
 
 interface Attempt {
-  /** The latest position that a client had seen when the call began. */
+  /** The latest position in the history of commands that any client had seen when the call began. */
   readonly floor: number;
   readonly outcome: Outcome | undefined;
 }
@@ -30,16 +30,16 @@ export class Clients {
   readonly responses: Completion[] = [];
   /** The member that each call went to. */
   readonly members = new Map<Call, number>();
-  /** The last time that each query ran. */
+  /** For each query, its most recent execution. */
   readonly latestResponses = new Map<Call, Completion>();
   /** Commands whose caller was told that they did not happen. */
   readonly #refused: Call[] = [];
   readonly #padding: Uint8Array;
   #open = 0;
-  /** The latest position that a client has seen. */
+  /** The latest position in the history of commands that any client has seen. */
   #seen = 0;
 
-  /** @param padding see `Plan.padding` */
+  /** `padding` is the number of extra bytes that each command carries; see `Plan.padding`. */
   constructor(
     private readonly simulation: Simulation,
     private readonly world: ReplicaWorld,
@@ -51,7 +51,7 @@ export class Clients {
     this.#padding = new Uint8Array(padding).fill(0xa5);
   }
 
-  /** The call that the clients still wait for. */
+  /** Describes the calls that still lack a response; undefined if there are none. */
   pending(): string | undefined {
     return this.#open === 0 ? undefined : `${this.#open} calls have no response`;
   }
@@ -61,7 +61,7 @@ export class Clients {
     this.latestResponses.set(response.call, response);
   }
 
-  /** @returns undefined if there was no response */
+  /** Makes a planned call, and checks its response. Resolves with the outcome; undefined if there was no response. */
   async call(call: ClientCall): Promise<Outcome | undefined> {
     // A key that can expire would not always prevent a second effect.
     const isKeyed = call.kind === "command" && call.seed % KEYED_CALLS === 0 && this.simulation.keys === undefined;
@@ -75,7 +75,7 @@ export class Clients {
     return repeat.outcome ?? first.outcome;
   }
 
-  /** @param firstFloor for a repeat, which gets the outcome of the first attempt */
+  /** Sends a call to a member once. A retry passes the `floor` of the first attempt, whose outcome it gets. */
   async #attempt(call: Call, member: number, key: string | undefined, firstFloor?: number): Promise<Attempt> {
     const up = () => this.world.members.filter((host) => host.up !== undefined);
     while (up().length === 0) await this.world.sleep(PAUSE);
@@ -101,7 +101,7 @@ export class Clients {
     return { floor, outcome };
   }
 
-  /** At the end of a run, no refused command may have taken effect. */
+  /** Checks at the end of a run that no refused command has taken effect. */
   checkRefused(): void {
     const applied = this.#refused.find((call) => this.history.positionOf(call) !== undefined);
     if (applied !== undefined) this.#violate(applied, "took effect, although its caller was told that it did not");

@@ -40,6 +40,7 @@ export function exampleOfPlan({ duration, injections, padding, settings, steps }
 }
 
 /**
+ * Checks a cluster run from the option `examples`, and turns it into a plan.
  * @param what such as "examples[2]"
  * @throws {TypeError | RangeError}
  */

@@ -7,16 +7,16 @@ import type { FaultMix } from "../../base/fault-list.js";
 import { Random } from "../../base/random.js";
 import { MACHINE_FAULTS, type MachineFault } from "../options.js";
 
-/** One seed in this many has a focus. */
+/** One seed in this many has a focus: a kind of fault that its run makes likely. */
 const FOCUSED_SEEDS = 3;
-/** The focus is this many times as frequent as usual. */
+/** The fault that a run focuses on is this many times as frequent as usual. */
 const FOCUS_FACTOR = 10;
-/** These decide what a power failure does to unsynced writes. */
+/** The faults that decide what a power failure does to unsynced writes. */
 const POWER_EFFECTS: readonly MachineFault[] = ["lost", "torn-sector", "torn-page", "reorder", "names"];
 
 export const AIMED_FAULTS = ["pause", "kill", "delay"] as const;
 export type Aim = (typeof AIMED_FAULTS)[number];
-/** The runs of a program take these in turn. Left to chance, some simulations would lack one of them. */
+/** The aimed faults that the runs of a program take in turn. Left to chance, some simulations would lack one. */
 export const AIMS = [undefined, ...AIMED_FAULTS];
 
 /**
@@ -33,7 +33,7 @@ export function focusOf(seed: number): MachineFault | undefined {
 }
 
 /**
- * The first run has the seed itself. The later runs of neighbouring seeds have nothing in common.
+ * The seed of a run. The first run has the given seed itself. Neighbouring seeds share none of their later runs.
  * @param focus the focus that the seed of a later run must have
  * @param aim without a focus, the aim that it must have
  */
@@ -46,7 +46,7 @@ export function seedOfRun(seed: number, run: number, focus?: MachineFault, aim?:
   }
 }
 
-/** Half of the runs lack some kinds of faults, and so have more of the others. */
+/** Draws the faults of a run. Half of the runs lack some kinds of faults, and so have more of the others. */
 export function drawFaultMix(
   allowed: FaultMix<MachineFault>,
   focus: MachineFault | undefined,

@@ -7,26 +7,26 @@ import { type Arguments, type Call, subjectOf } from "../calls.js";
 import { checkAgreement, describe, type Execution, type Runner } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 
-/** A call, as a runner ran it. The outcome is a copy. */
+/** A call as one member or the model ran it. The outcome is a copy. */
 export interface Executed extends Execution {
   readonly call: Call;
-  /** As the machine's schemas returned them. */
+  /** The call's arguments, as the machine's schemas returned them. */
   readonly given: Arguments;
 }
 
-/** A command. */
+/** A command as one member or the model applied it. */
 export interface Applied extends Executed {
   readonly index: number;
-  /** `context.now`. */
+  /** The command's `context.now`. */
   readonly now: number;
 }
 
-/** A query. */
+/** A query as one member or the model ran it. */
 export interface Completion extends Executed {
   readonly position: number;
 }
 
-/** A state at a position. The state is a copy, and undefined if the machine's states cannot be compared. */
+/** The state at a position in the history. It is a copy, and undefined if the machine's states cannot be compared. */
 export interface Checkpoint {
   readonly state: unknown;
   readonly code: Execution["code"];
@@ -34,10 +34,10 @@ export interface Checkpoint {
 }
 
 export class History {
-  /** A position is a number of commands: position n comes after `commands[n - 1]`. */
+  /** The commands in the order of the log. A position counts commands: position n comes after `commands[n - 1]`. */
   readonly commands: Applied[] = [];
   readonly #positions = new Map<number, number>();
-  /** By position and version. */
+  /** The recorded states, by position and version. */
   readonly #checkpoints = new Map<string, Checkpoint>();
 
   constructor(private readonly report: (finding: Finding) => void) {}
@@ -56,7 +56,7 @@ export class History {
     return this.#checkpoints.get(`${position} ${version}`);
   }
 
-  /** A runner has applied a command at a position. */
+  /** Records a command that a runner has applied at a position, or compares it with the first execution there. */
   apply(from: number, applied: Applied, state: unknown): void {
     const { call, code, index, runner } = applied;
     const first = this.commands[from];

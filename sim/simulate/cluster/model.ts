@@ -14,10 +14,10 @@ import { seal } from "./envelope.js";
 import type { Applied, Completion } from "./history.js";
 import { type CheckContext, ObservedMachine } from "./observed-machine.js";
 
-/** One call in this many has a snapshot, and one a crash. Its id decides, which does not change when a run is shrunk. */
+/** The model takes a snapshot at one call in this many, and crashes at one. The call's id decides, even when shrunk. */
 const FAULT_INTERVAL = { inMemory: 5, durable: 13 };
 
-/** In a run with an upgrade, the model has the older version, and stops where the cluster left that. */
+/** Replays a run on both models. With an upgrade, they run the older version, and stop where the cluster left it. */
 export async function runModels(run: CheckContext, responses: readonly Completion[]): Promise<void> {
   for (const hasFaults of [false, true]) {
     const model = new Model(run, responses);
@@ -33,7 +33,7 @@ class Model {
   readonly #process = { id: 0, isRestart: false, isAlive: () => true };
   readonly #observed: ObservedMachine;
   readonly #store = new LoneStore(0);
-  /** The member's response to the query that runs. */
+  /** The member's response to the query that the model is running. */
   #expected: Completion | undefined;
 
   constructor(
@@ -85,7 +85,7 @@ class Model {
   }
 
   /**
-   * Sets up a store that holds nothing.
+   * Sets up the model's store, if it holds nothing.
    * @returns the position at which it goes on
    */
   async #resume(store: StateStore): Promise<number> {
@@ -97,7 +97,7 @@ class Model {
     return this.run.history.positionAt(index);
   }
 
-  /** The observed machine takes note of the outcome, and draws the call's own random numbers. */
+  /** Runs a recorded call again. The observed machine notes the outcome, and draws the call's own random numbers. */
   #repeat(executed: Applied | Completion): MaybePromise<void> {
     const { call, given } = executed;
     const handler = handlersOf(this.#observed.machine, call.kind)[call.name];

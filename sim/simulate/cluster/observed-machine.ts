@@ -36,15 +36,15 @@ export interface CheckContext {
   readonly calls: CallTable;
   report(finding: Finding | undefined): void;
   isBroken(): boolean;
-  /** Has the world wait for a promise. */
+  /** Makes the simulated world wait for a result if it is a promise, and returns it. */
   track<Result>(result: Result): Result;
-  /** @param live the state in memory itself, which later commands change */
+  /** Records a moment of the run. `live` is the state in memory itself, which later commands change. */
   observed(moment: Omit<Moment, "at">, live: unknown): void;
   queried(response: Completion): void;
 }
 
 export interface MachineProcess {
-  /** 0 for the model. */
+  /** The member's id; 0 for the model. */
   readonly id: number;
   readonly isRestart: boolean;
   isAlive(): boolean;
@@ -54,7 +54,7 @@ export interface MachineProcess {
 interface Arrival {
   readonly code: Machine;
   readonly step: Step | undefined;
-  /** Such as `after command "push"`. */
+  /** Names the event in a message, such as `after command "push"`. */
   readonly where: string;
 }
 
@@ -89,7 +89,7 @@ export class ObservedMachine {
   }
 
   /**
-   * The state was set up, migrated or restored.
+   * Checks the state after it was set up, migrated or restored.
    * @returns a promise if the checks take one
    */
   replaced(index: number, version: number): unknown {
@@ -165,7 +165,7 @@ export class ObservedMachine {
     return this.run.history.commands[this.#position - 1]?.now ?? EPOCH;
   }
 
-  /** For `step.before`. Of a durable store, the history has only the view. */
+  /** Returns a function that gives `step.before`. It is unknown for a durable store: the history has only its view. */
   #stateAt(position: number, version: number): () => unknown {
     return () => {
       const known = this.isDurable ? undefined : this.run.history.checkpoint(position, version);
@@ -193,7 +193,7 @@ export class ObservedMachine {
     return store;
   }
 
-  /** A refused commit, as for a deferred foreign key, undoes the command and is its outcome. */
+  /** Runs the checks after each commit. A refused one, as for a deferred foreign key, is the command's outcome. */
   #checkAfterCommits(durability: Durability): void {
     const transaction = durability.transaction.bind(durability);
     durability.transaction = async (...args) => {
@@ -314,7 +314,7 @@ export class ObservedMachine {
     });
   }
 
-  /** @param state a copy that nothing changes */
+  /** Reports a state as a moment of the run. `state` must be a copy that nothing changes. */
   #record(code: Machine, position: number, text: string, state: unknown): void {
     const { isDurable, process, run } = this;
     const shown = () => shownState(run.simulation, code, state, isDurable);

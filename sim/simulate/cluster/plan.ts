@@ -12,26 +12,26 @@ import { Inputs } from "../inputs/inputs.js";
 import type { Simulation } from "../options.js";
 import { AIMED_FAULTS, type Aim, aimOf, drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 
-/** A client calls a member. */
+/** A planned call of a client to a member. */
 export interface ClientCall extends Call {
-  /** In ms of virtual time. */
+  /** When the client calls, in ms of virtual time. */
   readonly at: number;
-  /** A position among the members that are up, which wraps around. */
+  /** The member to call, as a position among those that are up. It wraps around. */
   readonly member: number;
 }
 
 /** A fault that strikes where a program waits. At a random time, it would rarely fall between an effect and its record. */
 export interface AimedFault {
   readonly kind: "aimed";
-  /** It is armed from then on. */
+  /** The virtual time from which the fault is armed, in ms. */
   readonly at: number;
-  /** "delay" leaves the outcome of a command unknown. */
+  /** The kind of fault. "delay" leaves the outcome of a command unknown. */
   readonly fault: Aim;
-  /** The chances that it lets pass. */
+  /** The number of chances to strike that the fault lets pass first. */
   readonly skip: number;
-  /** For a pause. */
+  /** The length of the pause, if the fault is one. */
   readonly ms: number;
-  /** The ms that pass for clocks and programs besides, so that a lease expires during the pause. */
+  /** The extra ms that pass for clocks and programs during the pause, so that a lease expires. */
   readonly skippedMs: number;
   readonly needsLeader: boolean;
 }
@@ -52,40 +52,40 @@ export interface Plan {
   readonly padding: number;
   /** The ms that programs and timers get at the end, one after the other, as long as a condition of `atEnd` does not hold. */
   readonly overtimes: readonly number[];
-  /** By time. */
+  /** The calls, clock jumps and upgrades, in the order of their times. */
   readonly steps: readonly Step[];
   /** The faults to inject; undefined if the world draws them. */
   readonly injections?: readonly Injection[];
 }
 
-/** By then a cluster without faults has a leader, in ms. */
+/** The time of the first call, in ms. By then a cluster without faults has a leader. */
 export const FIRST_CALL = 500;
 
-/** The choices of a run, each as likely as it is frequent here. */
+/** The cluster sizes that a run picks from. A size is as likely as it is frequent in this list. */
 const MEMBERS = [3, 3, 3, 3, 5];
 const DURATIONS = [2000, 3000, 5000];
 const CALLS = [30, 100, 100, 400];
-/** A program may have to work off each call. */
+/** The numbers of calls that a run with a program picks from. They are low, as it may have to work off each call. */
 const CALLS_WITH_PROGRAM = [30, 100];
-/** Calls that clients make at the same moment. */
+/** The choices for the number of calls that clients make at the same moment. */
 const BURSTS = [1, 4, 12];
 const CHAOS_INTERVALS = [200, 500, 1000];
 const PADDINGS = [0, 0, 0, 600];
 const SNAPSHOT_ENTRIES = [0, 5, 20, 50];
 const KEPT_ENTRIES = [0, 0, 10];
 const WEIGHTS = [1, 1, 1, 3, 10];
-/** From a second to a month, so that the machine's own deadlines pass. */
+/** The lengths of clock jumps, in ms: from a second to a month, so that the machine's own deadlines pass. */
 const CLOCK_JUMPS = [1e3, 1e4, 6e4, 6e5, 36e5, 864e5, 2592e6];
 const MAX_CLOCK_JUMPS = 8;
-/** A run with a focus has the most frequent chaos. If it needs long writes, every other one crosses the end of a page. */
+/** The interval between faults in a run that focuses on one kind: the shortest of all runs. */
 const FOCUSED_CHAOS_INTERVAL = 200;
 const LONG_PADDING = 2000;
 /** The bytes of a message besides an input and its padding. */
 const ENVELOPE_BYTES = 1024;
-/** The room for an input that is not known before the run. */
+/** The bytes that are reserved for an input that is not known before the run. */
 const OPEN_INPUT_BYTES = 12_000;
 const MAX_AIMED_FAULTS = 10;
-/** Long enough for the others to elect a leader, and for that to act. */
+/** The lengths of aimed pauses, in ms: long enough for the others to elect a leader, and for that leader to act. */
 const PAUSES = [600, 800, 1000, 2500];
 export const OVERTIMES = [500, 1000, 2000, 4000, 8000, 16_000, 32_000, 64_000, 128_000];
 

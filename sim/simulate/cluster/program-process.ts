@@ -26,11 +26,11 @@ export type AwaitPoint = "call" | "response" | "sleep";
 export interface ProgramCall extends Pick<Call, "kind" | "name" | "input" | "caller"> {
   readonly at: number;
   readonly member: number;
-  /** As the program got it. */
+  /** The call's outcome, as the program got it. */
   outcome?: Outcome;
 }
 
-/** The run around a process. */
+/** The simulated cluster run, as the process of a program sees it. */
 export interface ProgramWorld {
   readonly world: ReplicaWorld;
   readonly outside: unknown;
@@ -54,7 +54,7 @@ interface Parts {
 
 interface Sleep {
   readonly isLong: boolean;
-  /** In ms of the cluster's time. */
+  /** When the sleep ends, in ms of the cluster's time. */
   end: number;
   readonly wake: () => void;
   cancel: () => void;
@@ -62,17 +62,17 @@ interface Sleep {
 
 type Listener = (event: unknown) => unknown;
 
-/** Faults cause these. If a program lets one through, its process ends and is started again, as a real one would be. */
+/** The errors that faults cause. If a program lets one through, its process is restarted, as a real one would be. */
 const ERRORS_OF_FAULTS = ["OutcomeUnknownError", "NotAppliedError", "StoppedError"];
-/** Each call makes later responses of the run slower by so many ms. That bounds the calls of a program that never sleeps. */
+/** The ms that each call adds to the run's later responses. That bounds the calls of a program that never sleeps. */
 const SLOWDOWN = 0.02;
-/** A held program may make so many calls on its way to a sleep. */
+/** The most calls that a held program may make before it sleeps. */
 const MAX_HELD_CALLS = 20;
 const LONG_SLEEP = 500;
 
 export class ProgramProcess implements Environment {
   readonly id: number;
-  /** The long sleeps that have ended since the start, or since the last `resume`. */
+  /** The number of long sleeps that have ended since the start, or since the last `resume`. */
   longSleeps = 0;
   readonly #sleeps = new Set<Sleep>();
   readonly #held: (() => void)[] = [];
@@ -80,7 +80,7 @@ export class ProgramProcess implements Environment {
   #sleepsAtResume: readonly Sleep[] = [];
   #skippedMs = 0;
   #heldCalls = 0;
-  /** Calls without a response, and tasks that are about to run. */
+  /** The number of calls without a response, and of tasks that are about to run. */
   #pending = 0;
 
   constructor(
@@ -102,7 +102,7 @@ export class ProgramProcess implements Environment {
     return this.isAlive && [...this.#sleeps].some(({ end, isLong }) => isLong && end < ms);
   }
 
-  /** The same for a sleep that has lasted since the last `resume`. */
+  /** Whether a sleep that has lasted since the last `resume` ends before this time. */
   endsOldSleepBefore(ms: number): boolean {
     return this.isAlive && this.#sleepsAtResume.some((sleep) => this.#sleeps.has(sleep) && sleep.end < ms);
   }
@@ -267,7 +267,7 @@ export class ProgramProcess implements Environment {
     return wrapped;
   }
 
-  /** A rejection that the program does not wait for would end the test's process. It ends the simulated one instead. */
+  /** Wraps a promise, so that an unhandled rejection ends the simulated process, and not the test's. */
   #watched(promise: Promise<unknown>): Promise<unknown> {
     const watched = new WatchedPromise<unknown>((resolve) => resolve(promise));
     watched.catch((error) => this.#soon(() => watched.isAwaited || this.#fail(error)));
@@ -279,7 +279,7 @@ export class ProgramProcess implements Environment {
     const { programs } = this;
     const { replica, runtime } = this.parts;
     const wait = (ms: number) => new Promise<void>((resolve) => runtime.after(ms, resolve));
-    /** The wait lets a pause or a kill take effect. */
+    /** Gives the aimed faults a chance to strike, and says whether the outcome must stay unknown. */
     const isUnknownAfter = async (point: AwaitPoint) => {
       const isUnknown = programs.strike(replica, point, made.kind === "command");
       await wait(0);
@@ -312,7 +312,7 @@ export class ProgramProcess implements Environment {
   }
 }
 
-/** Knows whether any code waits for it. `await` calls the `then` of a subclass. */
+/** A promise that knows whether any code waits for it, because `await` calls the `then` of a subclass. */
 class WatchedPromise<Value> extends Promise<Value> {
   isAwaited = false;
 

@@ -14,12 +14,12 @@ import type { AimedFault } from "./plan.js";
 import { type AwaitPoint, type ProgramCall, ProgramProcess, type ProgramWorld } from "./program-process.js";
 
 const MICROSECONDS = 1000;
-/** A run goes on for programs that sleep long, until they have woken so often or it has lasted so many ms. */
+/** A run goes on for programs that sleep long, until they have woken this many times. */
 const MAX_LONG_SLEEPS = 12;
 const MAX_DURATION = 130_000;
-/** The cluster gets so many ms between two skips of idle time. */
+/** The ms for which the cluster runs between two skips of the programs' idle time. */
 const SKIP_INTERVAL = 100;
-/** A longer sleep is meant to last for ever. */
+/** The longest sleep that is skipped, in ms. A longer one is meant to last for ever. */
 const MAX_SKIP = 31 * 864e5;
 
 const TEXTS = {
@@ -37,7 +37,7 @@ export class Programs implements ProgramWorld {
   readonly skips: Listed[] = [];
   isHeld = false;
   readonly #processes: ProgramProcess[] = [];
-  /** Each with the number of chances that it still lets pass. */
+  /** The aimed faults that are armed, each with the number of chances that it still lets pass. */
   readonly #armed = new Map<AimedFault, number>();
   /** The time of each idempotency key's first use. */
   readonly #keys = new Map<string, number>();
@@ -59,7 +59,7 @@ export class Programs implements ProgramWorld {
     return this.#waitsForSleeper(MAX_DURATION);
   }
 
-  /** Whether a job has had no chance to act since the last `release`. */
+  /** Whether a sleeping program has had no chance to act since the last `release`. */
   get hasSleepers(): boolean {
     const until = this.world.milliseconds + MAX_DURATION;
     return this.#waitsForSleeper(until) || this.#processes.some((process) => process.endsOldSleepBefore(until));
@@ -142,7 +142,7 @@ export class Programs implements ProgramWorld {
     return woken < MAX_LONG_SLEEPS && this.#processes.some((process) => process.wakesBefore(until));
   }
 
-  /** One at a time, so that the others have a quorum. */
+  /** Whether an aimed fault has paused a process. Only one is paused at a time, so the others have a quorum. */
   get #isPaused(): boolean {
     return this.world.queue.now <= this.#pausedUntil;
   }
@@ -181,7 +181,7 @@ export class Programs implements ProgramWorld {
     }
   }
 
-  /** Lets time pass for the programs and the time of day. Raft would only send heartbeats meanwhile, so its timers stay. */
+  /** Advances the programs' clocks and the time of day, but not Raft's timers, which would only send heartbeats. */
   #skip(ms: number): void {
     for (const host of this.world.hosts) host.skew += ms;
     for (const process of this.#processes) if (process.isAlive) process.skip(ms);

@@ -6,7 +6,7 @@ import { callText, type Description, jumpText, type Listed, plural } from "../re
 import { msOf, type Step } from "./plan.js";
 import type { RunResult } from "./run.js";
 
-/** The disk's faults that have no description of their own. */
+/** The description of each disk fault that has none of its own. */
 const DISK_FAULT = "a fault of the disk";
 
 export function describeCluster(result: RunResult): Omit<Description, "example"> {

@@ -31,15 +31,15 @@ export interface RunResult {
   readonly members: ReadonlyMap<Call, number>;
   readonly responses: ReadonlyMap<Call, Completion>;
   readonly moments: readonly Moment[];
-  /** The members' states in memory themselves. */
+  /** The members' in-memory states themselves, not copies. */
   readonly liveStates: readonly unknown[];
   readonly completions: readonly Completion[];
   readonly timers: CallTable["timers"];
   readonly programs: Pick<Programs, "calls" | "faults" | "skips">;
-  /** When the members were upgraded that no step had reached, in ms. */
+  /** The time in ms at which the members were upgraded that no step of the plan had upgraded. */
   readonly lastUpgradeAt: number | undefined;
   readonly events: number;
-  /** The asynchronous calls of durable stores. */
+  /** The number of asynchronous calls of durable stores. */
   readonly storeCalls: number;
   readonly virtualMs: number;
   /** How often each fault was injected, and each rare path reached. */
@@ -48,14 +48,14 @@ export interface RunResult {
 }
 
 const MICROSECONDS = 1000;
-/** Queries that every member answers once more at the end. */
+/** The number of queries that every member answers once more at the end of a run. */
 const FINAL_QUERIES = 6;
-/** The time of day advances by this many times each overtime, so that a dead process's claim expires. */
+/** In the extra time at a run's end, the time of day runs this many times as fast, so dead processes' claims expire. */
 const OVERTIME_CLOCK_RATE = 3600;
-/** Overtime ends after so many commands, or after so many ms without one. */
+/** The extra time at a run's end is over after this many commands. */
 const MAX_OVERTIME_COMMANDS = 500;
 const MAX_IDLE_OVERTIME = 8000;
-/** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
+/** A lifetime of idempotency keys beyond all clock jumps together, so that none expires between two attempts. */
 const LASTING_KEYS = { lifetime: 3650 * 864e5 };
 /** The notices of a member that are the machine's fault, with their rules. */
 const ALARMS: Readonly<Record<string, string>> = { corrupt: "agreement", "migration-failed": "machines run" };
@@ -72,10 +72,10 @@ class Run {
   readonly #calls: CallTable;
   readonly #inputs: Inputs;
   readonly #programs: Programs;
-  /** Those of each member's latest process. */
+  /** The machine of each member's latest process, by the member's id. */
   readonly #machines = new Map<number, ObservedMachine>();
   readonly #liveStates = new Map<number, unknown>();
-  /** A member has a state, so the log has decided the first version. */
+  /** Whether some member has a state, so that the log has decided the first version. */
   #isFounded = false;
   #lastUpgradeAt: number | undefined;
   readonly #taken: Step[] = [];
@@ -152,7 +152,7 @@ class Run {
     await runModels(this.#context, clients.responses);
   }
 
-  /** @returns false if a rule was broken first */
+  /** Lets the cluster finish its calls and its upgrade, without faults. Returns false if a rule was broken first. */
   async #comeToRest(): Promise<boolean> {
     const { version } = this.simulation.machine;
     const upgrading = () =>
@@ -163,7 +163,7 @@ class Run {
     );
   }
 
-  /** A condition such as "every mail is sent" may only need time. */
+  /** Checks the conditions of `atEnd`, with extra time for one that may only need it, such as "every mail is sent". */
   async #checkEnd(): Promise<void> {
     const world = this.#world;
     const { commands } = this.#context.history;
@@ -185,7 +185,7 @@ class Run {
     this.#context.report(finding);
   }
 
-  /** After a clock has jumped back, `context.now` stands still, and no retry of an outbox would become due. */
+  /** Undoes the clocks' backward jumps, after which `context.now` stands still, and no outbox's retry becomes due. */
   #undoBackwardJumps(): void {
     for (const step of this.#taken)
       if (step.kind === "clock" && step.ms < 0) for (const host of this.#world.hosts) host.skew -= step.ms;
@@ -256,14 +256,14 @@ class Run {
     if (outcome !== undefined) this.#inputs.completed(call, outcome);
   }
 
-  /** No later command gets an earlier `context.now`, unless a clock jumps back. */
+  /** The earliest `context.now` that a later command can get, unless a clock jumps back. */
   #timeOfDay(): number {
     const { members, milliseconds } = this.#world;
     const slowest = EPOCH + milliseconds + Math.min(...members.map(({ skew }) => skew));
     return Math.max(slowest, this.#context.history.commands.at(-1)?.now ?? 0);
   }
 
-  /** A store that cannot be compared shows its contents in its responses. */
+  /** Repeats the last queries on every member: a store that cannot be compared shows its contents in its responses. */
   #queryAllMembers(): void {
     const queries = this.#taken.filter(isCall).filter(({ kind }) => kind === "query");
     for (const query of queries.slice(-FINAL_QUERIES)) {

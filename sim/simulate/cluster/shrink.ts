@@ -21,7 +21,7 @@ import { type ClientCall, FIRST_CALL, isCall, msOf, type Plan, type Step } from 
 import { describeCluster } from "./report.js";
 import { type RunResult, runPlan } from "./run.js";
 
-/** Events of all replays together: some seconds. */
+/** The budget for shrinking, in events of all replays together: some seconds. */
 const MAX_EVENTS = 300_000;
 /** The cost of a replay besides its events, in events. */
 const REPLAY_COST = 100;
@@ -30,9 +30,9 @@ const STORE_CALL_COST = 10;
 const MAX_PAIRED = 8;
 /** Time between two steps in which a healthy cluster completes the first, in ms. */
 const SPACING = 10;
-/** Commands in a batch. A shared variable shows only if a batch reads it before it sets it, so several borders are tried. */
+/** The batch sizes to try, in commands. A shared variable shows only if a batch reads it before it sets it. */
 const SMALL_BATCHES = [2, 3, 4, 5];
-/** Numbers of overtimes that are tried before all of them. */
+/** How many periods of extra time at a run's end are tried, before all of them are. */
 const SHORT_OVERTIMES = [0, 3];
 const FIRST_PLACES = 4;
 const FIRST_CALLS = 3;
@@ -42,7 +42,7 @@ const MIN_CUT = 10;
 interface Candidate {
   readonly plan: Required<Plan>;
   readonly rule: string | null;
-  /** Undefined before it has run. */
+  /** The result of running the candidate; undefined before it has run. */
   readonly result?: RunResult;
 }
 
@@ -74,7 +74,7 @@ export async function reportCluster(simulation: Simulation, result: RunResult, i
   return { ...describeCluster(result), finding, isCutShort, example: await printExample(simulation, result) };
 }
 
-/** The shrunk run, if its entry fails in the same way. Otherwise the seed, which gives the run before it was shrunk. */
+/** Prints the shrunk run as an example. If that fails differently when read back, it prints only the seed. */
 async function printExample(simulation: Simulation, { finding, plan }: RunResult): Promise<string> {
   const example = exampleOfPlan(plan);
   const read = planOfExample("the example", example, simulation.machine);
@@ -99,7 +99,7 @@ function soloStepsOf({ machine, previous }: Simulation, { completions, history }
   }
 }
 
-/** Overtime makes each replay long. So it is cut, provided that the shrunk run fails with all of it, too. */
+/** Shrinks a run with less extra time at its end, which is slow, if the result also fails with all of that time. */
 async function shrinkWithLessOvertime(simulation: Simulation, failed: RunResult): Promise<Shrunk> {
   const { overtimes } = failed.plan;
   const { rule } = failed.finding as Finding;
@@ -203,14 +203,14 @@ class Shrinker extends InputShrinker<Candidate, Part> {
     }
   }
 
-  /** The place where an aimed fault strikes depends on all faults before it. So each kind is also tried alone, at the first places. */
+  /** Tries each kind of aimed fault alone, at the first places: where one strikes depends on all faults before it. */
   *#withOneAimedFault(): Search<Candidate> {
     const { steps } = this.trace.plan;
     const others = steps.filter(({ kind }) => kind !== "aimed");
     yield* this.#withFaultAimedFrom(0, others);
   }
 
-  /** Calls may only keep a program busy until a fault ends. A fault right after the first ones needs no others. */
+  /** Tries a fault right after the first calls, because later calls may only keep a program busy until a fault. */
   *#withFaultAfterFirstCalls(): Search<Candidate> {
     const calls = this.trace.plan.steps.filter(isCall);
     for (const [last, { at }] of calls.slice(0, Math.min(FIRST_CALLS, calls.length - 1)).entries())
@@ -235,7 +235,7 @@ class Shrinker extends InputShrinker<Candidate, Part> {
       if (yield* this.accepts({ plan: { ...plan, settings: { ...plan.settings, members } }, rule: null })) return;
   }
 
-  /** A program makes its own calls, so only a shorter run has fewer of them. */
+  /** Tries to end the run earlier. A program makes its own calls, so only a shorter run has fewer of them. */
   *#endEarlier(): Search<Candidate> {
     for (let cut = this.trace.plan.duration >> 1; this.hasProgram && cut >= MIN_CUT; cut >>= 1) {
       const { plan } = this.trace;

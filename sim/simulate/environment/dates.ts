@@ -7,11 +7,11 @@ import { RealDate } from "./real-time.js";
 import { fromLocal, offsetAt } from "./time-zones.js";
 
 const FIELDS = ["FullYear", "Month", "Date", "Day", "Hours", "Minutes", "Seconds"] as const;
-/** These texts mean the same time in all zones. */
+/** Matches ISO dates without a time, which mean the same instant in all zones. */
 const ISO_DAY = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/;
 const WITH_ZONE = /(?<![a-z])(Z|UTC?|GMT|[ECMP][SD]T)\b|:\d\d(\.\d+)?\s*[+-]\d/i;
 const MINUTE = 60_000;
-/** The window of prom-client's `Summary` follows the clock bucket by bucket, which takes minutes for a leap of years. */
+/** Matches prom-client's `Summary` window, which gets the real clock: it would take minutes over a leap of years. */
 const METRICS_WINDOW = /[\\/]lib[\\/]timeWindowQuantiles\.js:/;
 const { parse } = RealDate;
 

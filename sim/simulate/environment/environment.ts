@@ -7,35 +7,35 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { Random } from "../../base/random.js";
 import { captureOrigin, captureTrace } from "./frames.js";
 
-/** An operator can make these the same on all members. */
+/** The parts of a member's environment that an operator can make the same on all members. */
 export const SETTINGS = ["timeZone", "locale", "rowOrder"] as const;
 export type Setting = (typeof SETTINGS)[number];
 export type Aspect = Setting | "clock" | "random" | "process";
 
 export interface Read {
-  /** Such as "Date.now()". */
+  /** What the code has read, such as "Date.now()". */
   readonly source: string;
   readonly aspect: Aspect;
-  /** Such as `command "push"`. */
+  /** The handler that has made the read, such as `command "push"`. */
   readonly caller: string;
-  /** For a listener: tells places in the code apart, without a trace. */
+  /** Identifies the place of the read in the code, without the cost of a trace. It may be empty. */
   readonly origin: string;
   trace: Error | undefined;
   /** The value that a clock, a source of randomness or the process gave. */
   value?: unknown;
 }
 
-/** Runs during each read of a value, so it can take a trace. */
+/** Called during each read of a clock, of randomness or of the process, so it can take a stack trace. */
 export type ReadListener = (read: Read) => void;
 
-/** Each method takes the name of the source that is read. */
+/** The clocks, randomness and settings that simulated code sees. Each method takes the name of the source it reads. */
 export interface Environment {
   timeOfDay(source: string): number;
   monotonicTime(source: string): number;
-  /** @param convert makes the source's value of a number from [0, 1) and of further draws */
+  /** Reads a random source. `convert` makes its value from a number in [0, 1), and from further draws. */
   random<Value>(source: string, convert: (fraction: number, more: Random) => Value): Value;
   identity<Value>(source: string, convert: (member: number) => Value): Value;
-  /** Undefined for the real one. */
+  /** The member's value of a setting, such as its time zone; undefined if the real one applies. */
   setting(source: string, setting: Setting): string | undefined;
   /** Starts a virtual timer, and returns a function that cancels it. Without this method, timers are real. */
   after?(ms: number, task: () => void): () => void;
@@ -58,7 +58,7 @@ export interface Occasion {
 }
 
 interface Profile extends Record<Setting, string> {
-  /** The error of the clock, and the time between two reads of it, in ms. */
+  /** The error of the member's clock, in ms. */
   readonly skew: number;
   readonly tick: number;
   /** Moves a random number to an end of its range, so that a rare branch is taken at once. */
@@ -67,7 +67,10 @@ interface Profile extends Record<Setting, string> {
 
 const YEAR = 365.2425 * 864e5;
 const TINY = 1e-9;
-/** Members take these in turn. Both zones have summer time; Danish sorts, and Turkish changes case, unlike English even in ASCII. */
+/**
+ * The environments that members take in turn. Both zones have summer time; Danish sorts, and Turkish changes case,
+ * unlike English even in ASCII.
+ */
 const PROFILES: readonly Profile[] = [
   { timeZone: "UTC", locale: "en-US", rowOrder: "usual", skew: 0, tick: 0.1, bias: (fraction) => fraction },
   {
@@ -88,12 +91,12 @@ const PROFILES: readonly Profile[] = [
   },
 ];
 export const PROFILE_COUNT = PROFILES.length;
-/** One member for each profile but the first. */
+/** The ids of the members other than the first: one for each further profile of the environment. */
 export const OTHER_MEMBERS: readonly number[] = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
 
 /**
- * Extreme clocks miss a window of time, such as a sale or a warm-up. This member is like the first, but has another date and uptime in each
- * call. Its id is far above those of a cluster.
+ * The id of a member that is like the first, but has another date and uptime in each call, because extreme clocks miss
+ * a window of time, such as a sale or a warm-up. The id is far above those of a cluster.
  */
 export const RANDOM_CLOCK = 20 * PROFILE_COUNT + 1;
 const RANDOM_DATES = { from: Date.UTC(2026, 0), span: 8 * YEAR };
@@ -102,9 +105,9 @@ const RANDOM_DATES = { from: Date.UTC(2026, 0), span: 8 * YEAR };
 export const EPOCH = Date.UTC(2030, 0, 1);
 /** Separates the clocks of members with the same profile, in ms. */
 const CLOCK_ERROR = 1009;
-/** Later reads of a call are not kept. Nor are they biased, so a loop that draws until it likes a number ends. */
+/** The reads of one call that are kept and biased. Later ones are not, so a loop that draws until content ends. */
 const MAX_READS = 64;
-/** Up to three frames of the simulator, the code that reads, and its caller. */
+/** The stack frames that identify a read: up to three of the simulator, the code that reads, and its caller. */
 const ORIGIN_DEPTH = 5;
 
 /** The environment of one call of a machine's code. */
@@ -189,11 +192,11 @@ function profileOf(member: number): Profile {
   return PROFILES[(member + PROFILE_COUNT - 1) % PROFILE_COUNT] as Profile;
 }
 
-/** Null while `within` runs code that gets the real values. */
+/** The environment of the code that runs synchronously now; null while `within` runs code with the real values. */
 let synchronous: Environment | null | undefined;
 const asynchronous = new AsyncLocalStorage<Environment | undefined>();
 
-/** Undefined for all code in the process that is not simulated. */
+/** The environment of the running code; undefined for all code in the process that is not simulated. */
 export function currentEnvironment(): Environment | undefined {
   return synchronous === null ? undefined : (synchronous ?? asynchronous.getStore());
 }
@@ -209,7 +212,7 @@ export function within<Result>(environment: Environment | undefined, code: () =>
   }
 }
 
-/** The same across `await`. That slows down all promises of the process, until {@link stopFollowingAwaits}. */
+/** Runs code in an environment, even across `await`. That slows down all promises until {@link stopFollowingAwaits}. */
 export function withinAsync<Result>(environment: Environment | undefined, code: () => Result): Result {
   return asynchronous.run(environment, () => within(environment, code));
 }

@@ -1,9 +1,9 @@
 /** Finds the user's code in a stack trace. */
 
-/** Enough to get through a library to its caller. */
+/** The frames that a stack trace keeps: enough to get through a library to its caller. */
 const TRACE_DEPTH = 30;
 const SIMULATOR = /sim[\\/]simulate[\\/]((checks|cluster|environment|solo)[\\/]|maybe-async|lone-store)/;
-/** Wrappers around the user's functions and connections. */
+/** Matches the frames of the library's wrappers around the user's functions and connections. */
 const WRAPPER = /host[\\/](machine|wasm-machine)[\\/]/;
 const FRAME_IN_FILE = /^\s+at (?!(.* \()?node:).*:\d+:\d+\)?$/;
 const FUNCTION_NAME = /^\s+at [^(\\/]*?([^\s.<>[\]]+)(?: \[as .*?\])? \(/;

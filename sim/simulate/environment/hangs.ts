@@ -10,11 +10,11 @@ import { RealWork } from "../../host-world/replicas/real-work.js";
 import { within } from "./environment.js";
 import { realTime } from "./real-time.js";
 
-/** In ms. After a hang, shrinking repeats it many times. */
+/** The idle ms after which a handler counts as hanging: the first time, and again while shrinking repeats it. */
 const PATIENCE = { first: 5000, again: 20 };
-/** The part of that time in which an idle process may use the CPU, as its garbage collector does. */
+/** The fraction of the time in which a process may use the CPU and still count as idle, as for garbage collection. */
 const IDLE_SHARE = 0.05;
-/** Test runners and isolated members keep these open. */
+/** Matches the handles that test runners and isolated members keep open, and that do not count as pending work. */
 const CHANNELS = /^(MessagePort|Worker|PipeWrap|TTYWrap)$/;
 
 export class HangError extends Error {}
@@ -22,7 +22,7 @@ export class HangError extends Error {}
 interface Wait {
   readonly name: string;
   readonly reject: (error: HangError) => void;
-  /** The looks that have found it pending. */
+  /** The number of checks that have found the handler still pending. */
   looks: number;
 }
 
@@ -31,7 +31,7 @@ let timer: NodeJS.Timeout | undefined;
 /** The real time at which the last timer of simulated code fires. */
 let wakeTime = 0;
 
-/** Counting timers is not enough, because one of the test runner's may end while one of a handler begins. */
+/** Notes when a timer of simulated code fires. A count of timers would not do: the test runner's come and go. */
 export function noteTimer(ms: number): void {
   const time = within(undefined, realTime) + ms;
   if (time > wakeTime) wakeTime = time;
@@ -49,7 +49,7 @@ export function unlessHanging<Result>(name: string, result: Result): Result {
   }) as Result;
 }
 
-/** @param usualWork the work that the process had before, such as a test's time limit, and the watch's own timer */
+/** Checks periodically for hanging handlers. `usualWork` is the work that was pending before, and this timer. */
 export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork().length + 1): void {
   let usage = process.cpuUsage();
   const look = () => {

@@ -23,7 +23,7 @@ export function enterFor(code: object): typeof within {
   return isAsync(code) ? withinAsync : within;
 }
 
-/** Runs a command or a query that the machine has. It gets copies of its arguments, and the outcome is no copy. */
+/** Runs a machine's command or query in an environment. It gets copies of its arguments; the outcome is no copy. */
 export function invoke(
   machine: Machine,
   { kind, name }: Pick<Call, "kind" | "name">,

@@ -26,7 +26,7 @@ export function patchLocale(patches: Patches): void {
   patches.method(String.prototype, "localeCompare", withLocale("localeCompare", 1));
 }
 
-/** @param position of the locale among the arguments */
+/** A substitute that supplies the member's locale, at this `position` among the arguments, if the caller gives none. */
 function withLocale(name: string, position = 0): Substitute {
   const source = `the locale in ${name}()`;
   return (environment, args, real) => {

@@ -32,7 +32,7 @@ export class Patches {
     if (typeof original === "function") this.set(owner, key, new Proxy(original, { apply: applying(substitute) }));
   }
 
-  /** The same for a class. `instance.constructor` stays equal to it. */
+  /** Substitutes a class for simulated code. `instance.constructor` stays equal to it. */
   class(owner: object, key: string, construct: Substitute, call = construct): void {
     const original = Reflect.get(owner, key);
     if (typeof original !== "function") return;

@@ -5,14 +5,14 @@ import promises, * as promiseExports from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import type { Patches } from "./patches.js";
 
-/** A fake `Date` extends the real one, or returns its instances. */
+/** The real `Date`, even under fake timers. A fake `Date` extends the real one, or returns its instances. */
 export const RealDate = ((): DateConstructor => {
   let prototype: object = new Date(0);
   while (!Object.hasOwn(prototype, "getTime")) prototype = Object.getPrototypeOf(prototype);
   return prototype.constructor as DateConstructor;
 })();
 
-/** The fakes of Jest, Vitest and Sinon carry their clock. */
+/** Whether a timer function is a fake. The fakes of Jest, Vitest and Sinon carry their clock. */
 const isFake = (timer: object) => "clock" in timer;
 const timersOf = (exports: object) => Object.entries(exports).filter(([name]) => /^(set|clear)/.test(name));
 const [TIMERS, PROMISES] = [timersOf(timerExports), timersOf(promiseExports)];
@@ -20,7 +20,7 @@ const NEXT_TICK = isFake(process.nextTick)
   ? (task: (...args: unknown[]) => void, ...args: unknown[]) => void yieldToEventLoop().then(() => task(...args))
   : process.nextTick;
 
-/** The simulator and durable stores need timers that fire, and dates that are plain data. */
+/** Puts the real timers and `Date` back: the simulator needs timers that fire, and dates that are plain data. */
 export function suspendFakeTimers(patches: Patches): void {
   for (const [name, timer] of TIMERS) for (const owner of [globalThis, timers]) patches.set(owner, name, timer);
   for (const [name, timer] of PROMISES) patches.set(promises, name, timer);
@@ -40,7 +40,7 @@ export function yieldToEventLoop(): Promise<void> {
   });
 }
 
-/** In ms. No test runner fakes this clock. */
+/** The real monotonic time, in ms. No test runner fakes this clock. */
 export function realTime(): number {
   return process.uptime() * 1000;
 }

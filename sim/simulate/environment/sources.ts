@@ -14,7 +14,7 @@ import { Patches } from "./patches.js";
 import { suspendFakeTimers } from "./real-time.js";
 import { patchTimers } from "./timers.js";
 
-/** Above the ids of real processes. */
+/** The base of the members' simulated `process.pid`, above the ids of real processes. */
 const FIRST_PID = 7_340_032;
 const NANOSECONDS = 1_000_000_000n;
 
@@ -22,7 +22,7 @@ const realTimers = new Patches();
 const sources = new Patches();
 let users = 0;
 
-/** Does work that runs simulated code. Calls may overlap. */
+/** Does work with the global clocks, randomness and timers patched for simulated code. Calls may overlap. */
 export async function intercepted<Result>(work: () => Promise<Result>): Promise<Result> {
   if (users++ === 0) {
     suspendFakeTimers(realTimers);
@@ -64,7 +64,7 @@ function patchClocks(patches: Patches): void {
 
 function patchRandom(patches: Patches): void {
   patches.method(Math, "random", (environment) => environment.random("Math.random()", (fraction) => fraction));
-  /** The original checks the arguments, and makes the buffer. A call with a callback stays real. */
+  /** Patches a random function of `crypto`. The original still checks the arguments; with a callback, it stays real. */
   const patch = (
     owner: object,
     name: string,

@@ -1,6 +1,6 @@
 /** Rewrites SQL so that rows that tie in an `ORDER BY` come in a chosen order. No setting of SQLite does that. */
 
-/** Comments, quoted texts and names, an operator that looks like a clause, words and parameters, and punctuation. The empty token is the end. */
+/** Matches SQL's comments, quoted texts and names, words, parameters and punctuation. The empty token is the end. */
 const TOKEN = /--.*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|DISTINCT\s+FROM\b|[\w:@$]+|[();]|$/gi;
 const CLAUSES = new Set(["SELECT", "FROM", "RETURNING", "LIMIT", ";"]);
 const ENDS_OF_ORDER = new Set(["LIMIT", "RETURNING", "ON", ")", ";", ""]);

@@ -21,7 +21,7 @@ export interface Connection {
   function(name: string, options: object, implementation: (...args: unknown[]) => unknown): unknown;
 }
 
-/** The positions of the arguments that are times. A missing one means now. */
+/** For each time function of SQLite, the positions of the arguments that are times. A missing one means now. */
 const TIME_FUNCTIONS = {
   date: [0],
   time: [0],
@@ -32,14 +32,14 @@ const TIME_FUNCTIONS = {
   timediff: [0, 1],
 };
 const KEYWORDS = { current_date: "date", current_time: "time", current_timestamp: "datetime" };
-/** By order of rows. The usual order of ties may be either, depending on the indexes. */
+/** The last term of an `ORDER BY`, by the member's order of rows. The usual order of ties depends on the indexes. */
 const TIE_BREAKERS: Readonly<Record<string, string>> = { reversed: "_rowid_ DESC", "ascending ties": "_rowid_" };
 const ORDERED_QUERY = /\border\s+by\b/i;
 
 type Evaluate = (name: string, args: readonly unknown[]) => unknown;
 
 const overridden = new WeakSet<Connection>();
-/** By driver. */
+/** For each driver, a function that evaluates SQLite's original functions on a second connection. */
 const evaluators = new WeakMap<object, Evaluate>();
 
 export function isConnection(store: unknown): store is Connection {
@@ -52,7 +52,7 @@ export function openInMemory(db: Connection): Connection {
   return Reflect.construct(db.constructor, [":memory:"]) as Connection;
 }
 
-/** Overrides the built-in functions, unless the user has. */
+/** Overrides SQLite's functions of time and randomness on a connection, unless the user has. */
 export function overrideFunctions(db: Connection): void {
   if (overridden.has(db)) return;
   overridden.add(db);
@@ -132,7 +132,7 @@ export function dumpTables(db: Connection): Record<string, unknown> {
   );
 }
 
-/** `node:sqlite` refuses an integer of more than 53 bits, unless it is told to read bigints. */
+/** All rows of a statement. `node:sqlite` refuses an integer of more than 53 bits, unless told to read bigints. */
 function allRows(statement: Statement & { setReadBigInts?(isOn: boolean): void }): object[] {
   try {
     return statement.all();

@@ -46,7 +46,7 @@ export function offsetAt(name: string, time: number): number {
   return zone.offsetAt(time);
 }
 
-/** A local time that is skipped or repeated takes the offset before the change, as in ECMAScript. */
+/** Converts a local time to UTC. A skipped or repeated one takes the offset before the change, as in ECMAScript. */
 export function fromLocal(zone: string, local: number): number {
   const [before, after] = [offsetAt(zone, local - DAY), offsetAt(zone, local + DAY)];
   return local - ([before, after].find((offset) => offsetAt(zone, local - offset) === offset) ?? before);

@@ -3,9 +3,9 @@
 import type { Random } from "../../base/random.js";
 import type { Arbitrary } from "../api.js";
 
-/** An arbitrary prefers its edge cases in one draw of so many. */
+/** An arbitrary prefers its edge cases in one draw of this many. */
 const BIAS = 3;
-/** A list of simpler values may be endless. */
+/** The most simpler values that are taken from an arbitrary's list, which may be endless. */
 const MAX_SIMPLER = 100;
 
 interface Drawn {
@@ -18,6 +18,7 @@ interface Shrinkable extends Arbitrary<unknown> {
 }
 
 /**
+ * Draws a value from an arbitrary, or follows its shrinking.
  * @param path for each step of shrinking, a position among the simpler values; undefined for a first draw
  * @returns the value; with a path, also the number of its simpler values
  */

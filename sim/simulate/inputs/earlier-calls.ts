@@ -4,9 +4,9 @@ import type { Random } from "../../base/random.js";
 import type { Recipe } from "../calls.js";
 import { SmallWorld } from "./small-world.js";
 
-/** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
+/** A link goes to one of this many latest calls. Old ids must come up, but recent ones are more often still valid. */
 const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
-/** Bounds on the parts of one value that are kept, and on the places of a run. A record may have new keys for ever. */
+/** The most texts and numbers of one input or result that are kept for reuse. */
 const MAX_PARTS = 32;
 const MAX_PLACES = 256;
 const ID_KEY = /(^(id|token|key|code|version)|Id|ID|_id|Token|Key)s?$/;
@@ -27,13 +27,13 @@ export class Series {
     this.#values.push(value);
   }
 
-  /** The value of a call; undefined if it had none. */
+  /** The value that the call with this id had; undefined if it had none. */
   of(id: number): unknown {
     const at = id < 0 ? -1 : this.#ids.lastIndexOf(id);
     return at < 0 ? undefined : this.#values[at];
   }
 
-  /** The id of a call. */
+  /** Picks one of the calls that had a value here, mostly a recent one, and returns its id. */
   choose(random: Random): number | undefined {
     const ids = this.#ids;
     if (random instanceof SmallWorld) return random.pickLatest(ids);
@@ -45,7 +45,7 @@ export function isIdKey(key: string): boolean {
   return ID_KEY.test(key);
 }
 
-/** Whether its keys may be ids: all its values have one type. */
+/** Whether an object's keys may be ids, because all its values have one type. */
 function mayBeRecord(object: object): boolean {
   const values = Object.values(object);
   return values.length > 1 && values.every((value) => typeof value === typeof values[0]);
@@ -56,7 +56,7 @@ class Place {
   readonly children = new Map<string, Place>();
   readonly series: Partial<Record<"whole" | "string" | "number", Series>> = {};
 
-  /** @param key the name of the nearest property */
+  /** `key` is the name of the nearest property in the path. */
   constructor(
     readonly path: string,
     readonly key: string,
@@ -70,18 +70,19 @@ export class EarlierCalls {
   /** The series of texts and numbers, in groups for each type: by their key, the results by their key, those that look like ids, and all. */
   readonly #groups = new Map<string, Series[]>();
   #places = 0;
-  /** The parts of the present value that may still be kept. */
+  /** How many more parts of the value that is being added may be kept. */
   #room = 0;
 
-  /** @param keepsParts whether single texts and numbers are kept too */
+  /** `keepsParts` says whether single texts and numbers are kept too, beside whole inputs and results. */
   constructor(private readonly keepsParts: boolean) {}
 
-  /** @param path such as `take.result whole` */
+  /** The values that earlier calls had at a path, such as `take.result whole`. */
   at(path: string): Series | undefined {
     return this.#series.get(path);
   }
 
   /**
+   * Records the input or the result of a call.
    * @param reused parts that came from earlier calls. A link to their origin outlasts the removal of this call.
    * @param isRefused its texts and numbers would crowd out those that work
    */

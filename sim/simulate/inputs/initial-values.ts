@@ -3,13 +3,13 @@
 import type { Random } from "../../base/random.js";
 import { isObject } from "../checks/difference.js";
 
-/** The first items of a collection are enough, because calls must meet the same ones. */
+/** The items of a collection that are used. The first ones are enough, because calls must meet the same ones. */
 const MAX_ITEMS = 32;
 const MAX_VISITS = 10_000;
 const LIKELY_WEIGHT = 4;
 
 export class InitialValues {
-  /** By type and path, such as `string .products.sku`. */
+  /** The texts and numbers of the initial state, by type and path, such as `string .products.sku`. */
   readonly #groups = new Map<string, unknown[]>();
   /** By type and name of a field, the groups to choose from. A likely group is listed many times. */
   readonly #choices = new Map<string, unknown[][]>();
@@ -30,7 +30,7 @@ export class InitialValues {
     }
   }
 
-  /** A field such as `productId` mostly gets a value from a path such as `products.id`. */
+  /** Picks a value of the initial state. A field such as `productId` mostly gets one from a path like `products.id`. */
   choose(type: string, key: string, random: Random): unknown {
     let choices = this.#choices.get(`${type} ${key}`);
     if (choices === undefined) {

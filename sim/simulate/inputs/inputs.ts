@@ -19,42 +19,42 @@ import { RecordedRandom } from "./recorded-random.js";
 import { type DrawContext, drawValue } from "./schema-values.js";
 import type { Source } from "./sources.js";
 
-/** Ends a generator that asks for a call that has not happened, and a draw for a schema that has no value. */
+/** Thrown to end a generator that asks for a call that has not happened, or a draw for a schema without a value. */
 const NOTHING_YET = Symbol("nothing yet");
 const NO_RECIPE: Recipe = { draws: [], links: [], reused: [], isOpen: true };
 const NO_LINK = -1;
 const INITIAL_STATE = -2;
-/** The origins of a value, besides the path of an earlier call. */
+/** The origin of a value that is taken from the initial state, and not from an earlier call. */
 const INITIAL = "the initial state";
 const FRESH = "a new value";
 /** Each run takes one of these shares of its reused values from the initial state. */
 const INITIAL_SHARES = [0.05, 0.25, 0.5, 0.8];
-/** An earlier value may not fit the field's pattern or range. */
+/** The tries to reuse an earlier value, which may not fit the field's pattern or range. */
 const MAX_REUSE_TRIES = 3;
-/** Of the calls that reuse an id, one in so many does not come from the caller who created it. */
+/** Of the calls that reuse an id, one in this many does not come from the caller who created it. */
 const CALLS_PER_STRANGER = 4;
-/** A schema may refuse most draws, as a refinement does. */
+/** The most draws for one input, because a schema may refuse most of them, as a refinement does. */
 const MAX_TRIES = 32;
-/** One draw for a schema in so many is undefined. JSON Schema does not tell whether that is allowed. */
+/** One draw for a schema in this many is undefined. JSON Schema does not tell whether that is allowed. */
 const DRAWS_PER_UNDEFINED = 16;
 
 type Drawn = Pick<Call, "input" | "caller" | "recipe">;
 
-/** A mistake in the test, not in the machine. */
+/** A generator has failed: a mistake in the test, not in the machine. */
 export class GeneratorError extends TypeError {}
 
-/** The draw in progress. */
+/** The state of the draw of one call's input and caller, while it is in progress. */
 class Drawing {
   readonly links: number[] = [];
   readonly reused: Recipe["reused"][number][] = [];
   /** The parts of the value that no accepted value has had yet. */
   parts: InputPart[] = [];
-  /** The caller of the call that this one has its id from. */
+  /** The caller of the earlier call from which this one has taken its id. */
   owner: { readonly caller: unknown; readonly isOfId: boolean } | undefined;
   shrinks: Recipe["shrinks"];
   isOpen = false;
   isRefused = false;
-  /** The input is drawn, and the caller is next. */
+  /** Whether the input is complete, and the caller is being drawn. */
   isCaller = false;
 
   constructor(
@@ -69,12 +69,12 @@ export class Inputs {
   readonly #random = new RecordedRandom();
   readonly #past: Past;
   readonly #context: DrawContext;
-  /** By the id of a call. */
+  /** The caller of each call, by the call's id. */
   readonly #callers = new Map<number, unknown>();
-  /** The parts that wait for the outcome of their call. */
+  /** By recipe, the parts of a drawn input and caller that wait for the outcome of their call. */
   readonly #pending = new Map<Recipe | undefined, { input: InputPart[]; caller: InputPart[] }>();
   readonly hasSchemas: boolean;
-  /** The commands that were refused since the last one that succeeded. */
+  /** The number of commands that were refused since the last one that succeeded. */
   refusalsInARow = 0;
   #initialShare: number | undefined;
   #drawing = new Drawing("", 0, NO_RECIPE);
@@ -106,7 +106,7 @@ export class Inputs {
     };
   }
 
-  /** Offers a call to later ones, unless it threw. */
+  /** Offers a completed call's input and result to later calls, unless it threw. */
   completed(call: Call, outcome: Outcome): void {
     const { caller, id, input, name, recipe } = call;
     const isRefused = isRefusal(call, outcome);
@@ -138,7 +138,7 @@ export class Inputs {
     return drawn && { ...call, ...drawn };
   }
 
-  /** Draws before the run. An input that depends on the past stays open. */
+  /** Draws an input before the run. One that depends on the past stays open, and is drawn when the call runs. */
   plan(name: string, random: Random, now: number): Drawn {
     const isOpen = this.simulation.sources.calls.get(name)?.schema !== undefined;
     return (
@@ -147,6 +147,7 @@ export class Inputs {
   }
 
   /**
+   * Draws the input and the caller of a call.
    * @param random for the choices that the recipe lacks
    * @param isEarly whether the run has yet to begin
    * @returns copies, so that a generator may return the same object twice
@@ -180,7 +181,7 @@ export class Inputs {
   }
 
   /**
-   * A generator has the last word, because a test may count on its callers.
+   * Draws a call's caller. A generator has the last word, because a test may count on its callers.
    * @param mayLack whether the call goes without a caller if the generator waits for an earlier call. The first login has none
    */
   #drawCaller(source: Source, mayLack: boolean, isLastTry: boolean): unknown {
@@ -201,7 +202,7 @@ export class Inputs {
     }
   }
 
-  /** The first id of an input decides, or else its first reused text. */
+  /** Notes the caller of a linked call as the owner. An input's first id decides, or else its first reused text. */
   #noteOwner(link: number, isOfId: boolean): void {
     const [caller, { owner }] = [this.#callers.get(link), this.#drawing];
     if (caller !== undefined && (owner === undefined || (isOfId && !owner.isOfId)))
@@ -243,7 +244,7 @@ export class Inputs {
     return value;
   }
 
-  /** @param tracksParts false if a generator may supply the parts that these draws miss */
+  /** Draws a value for a schema. `tracksParts` is false if a generator may supply the parts that these draws miss. */
   #drawForSchema(schema: JsonSchema, name: string, validator: InputSchema, tracksParts: boolean): unknown {
     const { parts, unmet } = this.simulation.coverage;
     const isReplay = this.#drawing.planned.draws.length > 0;
@@ -293,7 +294,7 @@ export class Inputs {
     return copyValue(value) as NonNullable<unknown>;
   }
 
-  /** A value follows its call while a run is shrunk. If that call is removed, the value stays: it is still a valid input. */
+  /** Reuses an earlier call's value, or else returns `fresh`. If shrinking removes that call, the value stays. */
   #reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value {
     const { links, planned, reused } = this.#drawing;
     const [link, before] = [planned.links[links.length], planned.reused[links.length]];
@@ -334,7 +335,7 @@ export class Inputs {
     return [series, series?.choose(random)];
   }
 
-  /** @returns the path of a series, or {@link FRESH} */
+  /** Chooses where a field's value comes from: the path of a series, or {@link FRESH}. */
   #choosePath(type: string, key: string): string {
     const { source: random, world } = this.#random;
     if (world !== undefined) {

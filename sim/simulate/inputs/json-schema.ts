@@ -30,7 +30,7 @@ export interface FlatSchema extends JsonSchema {
   readonly unions: readonly (readonly JsonSchema[])[];
 }
 
-/** The fields of the libraries' own schemas that are read here. */
+/** The fields of the schema libraries' own objects that this file reads. */
 interface Native {
   readonly type?: string;
   readonly class?: unknown;
@@ -79,7 +79,7 @@ const LIBRARY_OPTIONS: Readonly<Record<string, object>> = {
   },
 };
 
-/** @throws if the library cannot describe the schema */
+/** Describes a Standard Schema as JSON Schema. Throws if its library cannot do that. */
 export function jsonSchemaOf(schema: InputSchema): JsonSchema {
   const standard: InputSchema["~standard"] & { jsonSchema?: { input(options: object): JsonSchema } } =
     schema["~standard"];
@@ -108,14 +108,17 @@ function ofValibot(schema: InputSchema): JsonSchema {
   return toJsonSchema(schema as never, config as never) as JsonSchema;
 }
 
-/** zod describes only the first stage of a pipe. A text often reaches the next one unchanged, as in `z.string().trim().pipe(z.email())`. */
+/**
+ * A hint from the next stage of a pipe, because zod describes only the first. A text often reaches the next one
+ * unchanged, as in `z.string().trim().pipe(z.email())`.
+ */
 function hintOfPipe(next: InputSchema): JsonSchema {
   const { type } = (next as InputSchema & ZodSchema)._zod.def;
   if (type === "boolean") return { examples: ["false", "true"] };
   return type === "string" || type === "enum" ? { anyOf: [jsonSchemaOf(next), {}] } : {};
 }
 
-/** @param kind the name of a type, or a class */
+/** The JSON Schema for a type that JSON lacks, such as a Date or a Map. `kind` is a type's name, or a class. */
 function beyondJson(kind: unknown, key?: InputSchema, value?: InputSchema): JsonSchema | undefined {
   const type = TYPES.get(kind);
   if (type !== "set" && type !== "map") return type === undefined ? undefined : { type };
@@ -125,7 +128,7 @@ function beyondJson(kind: unknown, key?: InputSchema, value?: InputSchema): Json
 
 const flattened = new WeakMap<JsonSchema, FlatSchema>();
 
-/** @throws {TypeError} for a `$ref` that leaves the root */
+/** Resolves the `$ref` and `allOf` at the top of a schema. Throws a TypeError for a `$ref` that leaves the root. */
 export function flatten(schema: JsonSchema | boolean, root: JsonSchema): FlatSchema {
   if (typeof schema === "boolean") return { patterns: [], unions: [] };
   let flat = flattened.get(schema);
@@ -138,7 +141,7 @@ export function flatten(schema: JsonSchema | boolean, root: JsonSchema): FlatSch
   return flat;
 }
 
-/** An intersection. Of two bounds, it keeps only the second. */
+/** The intersection of two schemas. Of two bounds, it keeps only the second. */
 export function merge(one: FlatSchema, other: FlatSchema): FlatSchema {
   const properties = { ...one.properties, ...other.properties };
   for (const [key, schema] of Object.entries(one.properties ?? {}))

@@ -1,22 +1,22 @@
 /** Reads from the source of a function whether it wants its second argument. `length` does not tell. */
 
-/** A handler that needs only its context still has a second parameter. Its name then starts with `_`, or is never used. */
+/** Whether a handler uses its input. One that needs only its context names the input `_…`, or never uses it. */
 export function takesInput(handler: CallableFunction): boolean {
   if (handler.length < 2) return false;
   const [name] = /^\w+/.exec(fromSecondParameter(handler)) ?? [];
   return name === undefined || (!name.startsWith("_") && String(handler).split(new RegExp(`\\b${name}\\b`)).length > 2);
 }
 
-/** Whether it has an input that `length` does not count, because the parameter has a default or is a rest parameter. */
+/** Whether a handler has an input that `length` does not count: a parameter with a default, or a rest parameter. */
 export function mayTakeInput(handler: CallableFunction): boolean {
   if (handler.length >= 2 || /^[^(]*=>/.test(String(handler))) return false;
   return /^[^(]*\(\s*\.{3}/.test(String(handler)) || /^(\.{3})?[a-z${[]/i.test(fromSecondParameter(handler));
 }
 
-/** The second parameters that stand for something else. A default for `step` may be any object, because `step` can be undefined. */
+/** Patterns for a second parameter that is not meant to be `past` or `step`, judging by its name and its default. */
 const OWN_PARAMETERS = { past: /^(?!past\b)\w+\s*=/, step: /^(?!step\b)\w+\s*=\s*(?:[-\d"'`]|true\b|false\b)/ };
 
-/** A helper such as `(random, most = 10) => …` must keep its default, and not get the argument in its place. */
+/** Wraps a helper such as `(random, most = 10) => …`, so that it keeps its default, and does not get the argument. */
 export function keepingDefault<Code>(code: Code, argument: keyof typeof OWN_PARAMETERS): Code {
   if (typeof code !== "function" || !OWN_PARAMETERS[argument].test(fromSecondParameter(code))) return code;
   return ((first: unknown) => code(first)) as Code;

@@ -2,16 +2,16 @@
 
 import { Random } from "../../base/random.js";
 
-/** @param room the optional repeats that the text may still have */
+/** Draws a text for a part of a pattern. `room` has the optional repeats that the text may still have. */
 type Draw = (random: Random, room: { repeats: number }) => string;
 
-/** A class, an escape, the start of a group, a quantifier or a character. */
+/** Matches one token of a regular expression: a class, an escape, a group's start, a quantifier or a character. */
 const TOKEN =
   /\[(?:\\.|[^\]\\])*\]|\\(?:[pPu]\{.*?\}|u\w{4}|x\w\w|k<.*?>|.)|\((?:\?(?:<?[=!]|<.*?>|[a-z-]*:))?|(?:[*+?]|\{\d+,?\d*\})\??|./gsu;
 const QUANTIFIER = /^(?:([*+?])|\{(\d+)(,?)(\d*)\})/;
 const ZERO_WIDTH = /^(?:[$^]|\\[bBk1-9])/;
 const CODE_POINT = /\\[ux]\{?([\da-fA-F]{2,5})/g;
-/** Simple ones first, for shrinking. */
+/** The characters that texts are drawn from, the simple ones first, for shrinking. */
 const ALPHABET = [
   ..."abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_-. !#$%&'()*+,/:;=?@[]~\"\\\t\néЯ字😀",
 ];
@@ -24,7 +24,7 @@ export function matches(pattern: string, text: string): boolean {
   return compile(pattern).regExp.test(text);
 }
 
-/** @param repeats the most optional repeats of all quantifiers together */
+/** Draws a text for a pattern. `repeats` is the most optional repeats of all quantifiers together. */
 export function drawMatch(pattern: string, random: Random, repeats: number): string {
   return compile(pattern).draw(random, { repeats });
 }
@@ -40,7 +40,7 @@ function compile(pattern: string) {
   return known;
 }
 
-/** JSON Schema has no flags, and the flag u refuses some patterns. */
+/** Compiles a pattern of JSON Schema, which has no flags: with the flag u, or without if that refuses it. */
 function regExpOf(source: string): RegExp {
   try {
     return new RegExp(source, "u");
@@ -49,7 +49,7 @@ function regExpOf(source: string): RegExp {
   }
 }
 
-/** Takes the tokens up to the end of the group. */
+/** Compiles a group of a pattern. It consumes the tokens up to the end of the group. */
 function groupOf(tokens: string[]): Draw {
   const branches: Draw[][] = [[]];
   for (let token = tokens.shift(); token !== undefined && token !== ")"; token = tokens.shift()) {
@@ -82,7 +82,7 @@ function characterOf(token: string): Draw {
   return (random) => (fitting.length === 0 ? "" : oneOf(fitting, random));
 }
 
-/** It spends no draw on a single option. */
+/** Picks one of the options, and spends no random draw if there is only one. */
 function oneOf<Value>(options: readonly Value[], random: Random): Value {
   return options.length === 1 ? (options[0] as Value) : random.pick(options);
 }

@@ -26,7 +26,7 @@ export class RecordedRandom extends Random {
     this.#count = 0;
   }
 
-  /** The choices since `begin`. */
+  /** The choices that were made since `begin`. */
   draws(): readonly number[] {
     return this.#draws.slice(0, this.#count);
   }
@@ -45,7 +45,7 @@ export class RecordedRandom extends Random {
     return this.suggest(bound, undefined);
   }
 
-  /** Like `below`, with a choice that takes the place of the source's. */
+  /** Like `below`, but a suggestion, if given, takes the place of the source's random choice. */
   suggest(bound: number, suggestion: number | undefined): number {
     const planned = this.#planned[this.#count];
     const choice =

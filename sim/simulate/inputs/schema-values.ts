@@ -15,38 +15,38 @@ export interface DrawContext {
   /** Notes that the value has a part of its schema, and returns that part. */
   readonly enter: (parent: Pick<InputPart, "children"> | undefined, step: string) => Part;
   /**
-   * Call it once for each text and number, so that each keeps its link when another is shrunk.
+   * Offers to reuse an earlier value. Call it for each text and number, so that links stay in place while shrinking.
    * @returns a value of an earlier call with the type of `fresh`; or else `fresh`
    */
   reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value;
 }
 
-/** Undefined where parts are not tracked. */
+/** The part of a schema whose coverage is tracked; undefined where parts are not tracked. */
 type Part = InputPart | undefined;
 
-/** A recursive schema has parts without end. */
+/** The depth to which the parts of a schema are tracked, because a recursive schema has parts without end. */
 const MAX_TRACKED_DEPTH = 4;
-/** After so many values or levels, a value gets only the parts that its schema requires. */
+/** After this many nested values, an input gets only the parts that its schema requires. */
 const MAX_VALUES = 128;
 const MAX_FREE_DEPTH = 6;
 const MAX_DEPTH = 24;
 const ANY_TYPES = ["integer", "string", "boolean", "null", "array", "object"];
 const EXTRA_ITEMS = [0, 1, 1, 2, 2, 3, 5, "bound"] as const;
 
-/** The end of a range that has none. Larger numbers would make sums inexact, which few machines promise to avoid. */
+/** The bound for a number that has none. Larger ones would make sums inexact, which few machines promise to avoid. */
 const OPEN_END = 2 ** 31;
 const SPANS = [4, 4, 4, 10, 10, 10, 10, 100, 100, 1000, 1e5, "whole", "whole", "whole", "below", "bound"] as const;
 const FRACTIONS = [1, 1, 1, 1, 1, 1, 0.1, 0.01];
 const TIME_KEY = /(^(at|time|timestamp|date|until|deadline|due|expires|expiry)|At|_at|Time|Date|Until|Deadline)$/;
 const [HOUR, DAY, YEAR] = [36e5, 864e5, 365 * 864e5];
-/** Most times are near, so that deadlines pass within a run. */
+/** The steps by which a drawn time differs from now, in ms. Most are small, so that deadlines pass within a run. */
 const TIME_STEPS = [1000, 6e4, HOUR, DAY, 1, -1000, "far"] as const;
 const FAR_TIME_STEPS = [7 * DAY, -DAY, YEAR, -5 * YEAR];
 
 const WORDS = ["a", "b", "c", "d"];
-/** Only some small worlds have more. */
+/** The number of different simple texts that a run usually draws. Only some small worlds have more. */
 const USUAL_WORDS = 3;
-/** Texts that a comparison may confuse with those. */
+/** Texts that a comparison may confuse with the usual simple texts. */
 const SIMILAR_WORDS = ["A", "B", "ab", "a "];
 const TEXT_KINDS = [
   ...Array<"usual">(8).fill("usual"),
@@ -60,9 +60,9 @@ const TEXT_KINDS = [
   "long",
 ] as const;
 const ODD_WORDS = ["", " ", "0", "42", "a b", "a/b", "a:b", "'", "%", "é", "😀", "\n", "constructor", "__proto__"];
-/** Longer texts are not drawn for `maxLength`, nor reused: a command that appends would double its text at each call. */
+/** The longest texts drawn for `maxLength`, and reused: a command that appends would double its text at each call. */
 const MAX_TEXT = { bound: 2048, reused: 256 };
-/** By format, texts to try for a number and a time. */
+/** For each string format, candidate texts that are made from a number and a time. */
 const FORMATS: Readonly<Record<string, (n: number, time: () => number) => string[]>> = {
   email: (n) => [`u${n}@example.com`],
   uri: (n) => [`https://example.com/${n}`],
@@ -77,12 +77,12 @@ const FORMATS: Readonly<Record<string, (n: number, time: () => number) => string
   time: (_, time) => [isoOf(time()).slice(11, 19)],
 };
 
-/** @throws if the schema has no finite value, or cannot be read */
+/** Draws a value for a JSON Schema. Throws if the schema has no finite value, or cannot be read. */
 export function drawValue(root: JsonSchema, context: DrawContext, whole: Part): unknown {
   const { enter, random } = context;
   let count = 0;
 
-  /** @param key the name of the nearest property */
+  /** Draws one part of the value. `key` is the name of the nearest property. */
   function draw(given: JsonSchema | boolean, key: string, depth: number, outer?: Part): unknown {
     if (depth > MAX_DEPTH) throw new RangeError("the schema is nested too deeply");
     const isFull = ++count > MAX_VALUES || depth > MAX_FREE_DEPTH;
@@ -186,7 +186,7 @@ function constant(value: unknown, part: Part): unknown {
   return value;
 }
 
-/** Such as "alternative 2, kind = daily". */
+/** Names an alternative of a union in a warning, such as "alternative 2, kind = daily". */
 function labelOf({ properties = {} }: FlatSchema, position: number): string {
   const [key, tag] = Object.entries(properties).find(([, field]) => field.const ?? field.enum?.length === 1) ?? [];
   return `alternative ${position + 1}${tag ? `, ${key} = ${String(tag.const ?? tag.enum)}` : ""}`;
@@ -253,6 +253,7 @@ function drawNumber(schema: FlatSchema, key: string, isWhole: boolean, context: 
 }
 
 /**
+ * Draws whether to reuse an earlier value.
  * @param quarters the chance of reusing an earlier value
  * @param isLearned whether a small world always asks for one. It then finds out itself whether new values work better
  */

@@ -33,7 +33,7 @@ export abstract class InputShrinker<Trace extends { readonly rule: string | null
     }
   }
 
-  /** Takes the first simpler value that fails too, again and again. The first replay only counts those values. */
+  /** Shrinks an arbitrary's input: takes the first simpler value that fails too, again and again. */
   *#shrinkArbitrary(id: number, start: readonly number[]): Search<Trace> {
     const follow = (path: readonly number[]) =>
       this.#edit(
@@ -48,14 +48,14 @@ export abstract class InputShrinker<Trace extends { readonly rule: string | null
     }
   }
 
-  /** A bug may need two choices to stay equal, such as the same user in two calls. */
+  /** Lowers equal choices together, because a bug may need them to stay equal, such as one user in two calls. */
   *#lowerEqualDraws(isChosen: (call: Call) => boolean): Search<Trace> {
     const all = this.#calls().flatMap((call) => (isChosen(call) ? (call.recipe?.draws ?? []) : []));
     for (const value of new Set(all.filter((draw, at) => draw > 0 && all.indexOf(draw) < at)))
       yield* this.#edit(isChosen, ({ draws }) => ({ draws: draws.map((draw) => (draw === value ? 0 : draw)) }));
   }
 
-  /** A binary search that tries 0 first. */
+  /** Lowers one choice of a call's generator, by a binary search that tries 0 first. */
   *#lower(id: number, at: number): Search<Trace> {
     for (let [low, high] = [0, this.#drawsOf(id)[at] ?? 0]; low < high && !this.isSpent; ) {
       const middle = low === 0 ? 0 : Math.floor((low + high) / 2);
@@ -64,7 +64,7 @@ export abstract class InputShrinker<Trace extends { readonly rule: string | null
     }
   }
 
-  /** Takes a choice for the length of a list, and removes the first item. */
+  /** Treats a choice as the length of a list, and tries to remove the list's first item. */
   *#dropItem(id: number, at: number): Search<Trace, boolean> {
     const draws = this.#drawsOf(id);
     const length = draws[at] ?? 0;

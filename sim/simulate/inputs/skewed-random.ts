@@ -2,25 +2,25 @@
 
 import { Random } from "../../base/random.js";
 
-/** There are favourites among up to so many values. They are ignored in one choice of so many. */
+/** A choice among up to this many values has a favourite. */
 const MAX_SKEWED_BOUND = 32;
 const CHOICES_PER_EXCEPTION = 8;
-/** An input with more choices among the same values may be spelling an id. */
+/** The most choices among the same values in one input that use a favourite: more may be spelling an id. */
 const MAX_REPEATS = 4;
 const CHOICES_PER_END = 16;
 /** The bound of `next` and `float`. */
 const WORD = 2 ** 32;
 
 /**
- * Among a few values, it mostly makes the same choice. So one user or key gets a long series of calls, as a hot one does.
- * Of a wide range, it takes each end once.
+ * A source of randomness that mostly makes the same choice among a few values. So one user or key gets a long series of
+ * calls, as a hot one does. Of a wide range, it takes each end once.
  */
 export class SkewedRandom extends Random {
-  /** By bound. Some have none. */
+  /** The favourite choice for each bound. Some bounds have none. */
   readonly #favourites = Array.from({ length: MAX_SKEWED_BOUND + 1 }, (_, bound) =>
     super.below(4) === 0 ? undefined : super.below(bound),
   );
-  /** By bound, the ends that have not been taken. */
+  /** For each wide bound, the ends of its range that have not been chosen yet. */
   readonly #ends = new Map<number, number[]>();
   #lastBound = 0;
   #repeats = 0;

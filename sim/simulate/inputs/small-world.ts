@@ -8,9 +8,9 @@ import { Random } from "../../base/random.js";
 const SIZES = [2, 3, 3, 4, 4];
 const REACHES = [1, 2, 2, 3];
 const LINKS_PER_MOVE = [1, 8, 32, 128];
-/** One field in so many keeps its whole range. A class must be small to fill, but a bid must be large to count. */
+/** One field in this many keeps its whole range. A class must be small to fill, but a bid must be large to count. */
 const FIELDS_PER_WIDE = 4;
-/** A field tries another origin than the proven one in one draw of so many. */
+/** In one draw of this many, a field tries another origin of its value than the one that has worked. */
 const DRAWS_PER_TRIAL = 4;
 const MIN_CALL_WEIGHT = 0.1;
 
@@ -21,7 +21,7 @@ export class SmallWorld extends Random {
   readonly #isOpen = new Map<string, boolean>();
   readonly #windows = new Map<object, { reach: number; linksPerMove: number; end: number }>();
   readonly #outcomes = new Map<string, { calls: number; refusals: number }>();
-  /** By field, the origin of its value in the latest call that has succeeded, and in the call that is being made. */
+  /** For each field, the origin of its value in the latest call that has succeeded. */
   readonly #proven = new Map<string, string>();
   readonly #tried = new Map<string, string>();
 
@@ -35,7 +35,10 @@ export class SmallWorld extends Random {
     return this.#lot(this.#isOpen, name, 2);
   }
 
-  /** One of the latest few items of a growing list. It may take a while to notice new items, so that one order goes through all its states. */
+  /**
+   * Picks one of the latest few items of a growing list. It may take a while to notice new items, so that one order
+   * goes through all its states.
+   */
   pickLatest<Item>(items: readonly Item[]): Item | undefined {
     const window = this.#windows.get(items) ?? {
       reach: this.pick(REACHES),
@@ -47,7 +50,7 @@ export class SmallWorld extends Random {
     return items[window.end - 1 - this.below(Math.min(window.end, window.reach))];
   }
 
-  /** Prefers the calls that are often refused. One that always succeeds mostly adds things, which would crowd out the others. */
+  /** Picks the next call. It prefers those that are often refused, which calls that add things would crowd out. */
   pickCall<Call extends { readonly name: string }>(mix: readonly Call[]): Call {
     this.#tried.clear();
     for (;;) {
@@ -57,7 +60,7 @@ export class SmallWorld extends Random {
     }
   }
 
-  /** Mostly the origin that has worked for a field. Names do not tell that a `parentId` is a folder's, and an `assigneeId` a user's. */
+  /** Picks the origin of a field's value, mostly the one that has worked: a name like `parentId` does not tell it. */
   originOf(field: string, choose: () => string): string {
     const origin = (this.oneIn(DRAWS_PER_TRIAL) ? undefined : this.#proven.get(field)) ?? choose();
     this.#tried.set(field, origin);

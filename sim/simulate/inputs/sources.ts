@@ -11,7 +11,7 @@ import { keepingDefault, mayTakeInput, takesInput } from "./parameters.js";
 
 type AnyGenerator = NonNullable<SimulateOptions["caller"]>;
 
-/** It has at least one of the two. */
+/** Where a call's inputs come from: a generator, a schema, or both. */
 export interface Source {
   readonly generator?: AnyGenerator;
   readonly schema?: JsonSchema;
@@ -20,7 +20,7 @@ export interface Source {
 const NO_INPUT: Source = { generator: () => undefined };
 
 export interface Sources {
-  /** By the name of a command or query. */
+  /** The source of the inputs of each command and query, by name. */
   readonly calls: ReadonlyMap<string, Source>;
   readonly caller: Source | undefined;
   /** The calls that cannot be made, each with the reason. */
@@ -29,7 +29,7 @@ export interface Sources {
   readonly withoutValue: readonly string[];
 }
 
-/** @throws {TypeError} that names the call that needs a generator */
+/** Decides the source of each call's inputs. Throws a TypeError that names a call that needs a generator. */
 export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
   const { examples = [], generate = machine.generate, program } = options;
   // The conditions of a program may count on its being the only caller.
@@ -58,7 +58,7 @@ export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
   return { calls, leftOut, withoutValue, caller: callerOf(machine, options) };
 }
 
-/** @returns the reason if there is none */
+/** The source of inputs for a call without a generator; or, as a text, the reason why it has none. */
 function sourceOf(schema: InputSchema | undefined, handler?: CallableFunction): Source | string {
   if (schema === undefined)
     return handler && takesInput(handler) ? "it takes an input, and has no schema in inputs" : NO_INPUT;

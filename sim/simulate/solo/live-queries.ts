@@ -14,7 +14,7 @@ import { callText } from "../report.js";
 import type { SoloMember } from "./member.js";
 import type { SoloCall } from "./steps.js";
 
-/** Each of them runs again after every command. */
+/** The most queries that stay live. Each of them runs again after every command. */
 const MAX_LIVE_QUERIES = 6;
 
 interface LiveQuery {
@@ -26,17 +26,17 @@ interface LiveQuery {
 
 export class LiveQueries {
   reruns = 0;
-  /** Oldest first. */
+  /** The queries that are live, oldest first. */
   #live: LiveQuery[] = [];
 
-  /** @param isIdle whether it keeps no query live, and only tries the tag functions */
+  /** With `isIdle`, no query stays live, and only the tag functions are tried. */
   constructor(
     private readonly coverage: Coverage,
     private readonly member: SoloMember,
     private readonly isIdle: boolean,
   ) {}
 
-  /** Call this after each call of the member. */
+  /** Checks the live queries' results against the tags. Call this after each call of the member. */
   check(call: SoloCall, given: Arguments, outcome: Outcome): MaybePromise<Finding | undefined> {
     if (this.isIdle && !this.coverage.tags.has(call.name)) return undefined;
     const tags = this.#tagsOf(call, given, outcome);

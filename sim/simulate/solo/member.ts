@@ -23,19 +23,19 @@ import { SETUP_INDEX, type SoloCall, type SoloStep, type Upgrade } from "./steps
 
 /** The effects of a step, apart from the state. */
 export interface Effect {
-  /** It shares nothing with the state. */
+  /** The step's result or error, as a copy that shares nothing with the state. */
   outcome: Outcome;
   readonly reads: readonly Read[];
-  /** It called `context.random()`. */
+  /** Whether the step has called `context.random()`. */
   hasDrawn: boolean;
   finding: Finding | undefined;
 }
 
 /** A step, as the first member took it. */
 export interface Taken {
-  /** Undefined for `initial`. */
+  /** The step that was taken; undefined for `initial`. */
   readonly step: SoloStep | undefined;
-  /** As the machine's schemas returned them. */
+  /** The call's arguments, as the machine's schemas returned them. */
   readonly given: Arguments;
   readonly effect: Effect;
   readonly code: Machine;
@@ -43,10 +43,10 @@ export interface Taken {
   state: unknown;
 }
 
-/** Two further members have the environment of the first, and come by their states in another way. */
+/** The id of a member that has the environment of the first, but applies the old log with the new code. */
 export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
 export const RESTORING_MEMBER = PROFILE_COUNT + 2;
-/** It has the environment of {@link RANDOM_CLOCK}. */
+/** The id of a member whose date and uptime differ in each call; see {@link RANDOM_CLOCK}. */
 export const RANDOM_CLOCK_MEMBER = PROFILE_COUNT + 3;
 const ENVIRONMENTS: Readonly<Record<number, number>> = {
   [REPLAYING_MEMBER]: 1,
@@ -65,7 +65,7 @@ const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
   },
 };
 
-/** After a query that cannot write, SQLite compiles all statements again. So a transient store guards only one query in so many. */
+/** A transient store keeps one query in this many from writing, because SQLite then compiles all statements again. */
 const QUERIES_PER_GUARD = 4;
 const NO_OUTCOME: Outcome = { result: undefined };
 
@@ -78,7 +78,7 @@ export class SoloMember {
   readonly runner: Runner;
   readonly store: LoneStore;
 
-  /** @param isTraced whether its reads get stack traces */
+  /** With `isTraced`, the member's reads of its environment get stack traces. */
   constructor(
     private readonly simulation: Pick<Simulation, "alike" | "isTransient" | "machine" | "varies" | "view">,
     readonly id: number,
@@ -116,13 +116,13 @@ export class SoloMember {
     return effectIn(environment);
   }
 
-  /** @param step undefined for `initial` */
+  /** Takes one step of a run. For an undefined step, it runs `initial`. */
   take(step: SoloStep | undefined, given: Arguments): MaybePromise<Effect> {
     if (step === undefined) return this.start();
     return step.kind === "upgrade" ? this.upgrade(step) : this.call(step, given);
   }
 
-  /** @param given as the machine's schemas returned them */
+  /** Runs a command or a query. `given` has its arguments as the machine's schemas returned them. */
   call(call: SoloCall, given: Arguments): MaybePromise<Effect> {
     const { code, store } = this;
     const { index, kind, now, seed } = call;
@@ -159,7 +159,7 @@ export class SoloMember {
     return isConnection(state) ? this.#tables(state) : Buffer.concat(await this.store.snapshot()).toString("latin1");
   }
 
-  /** Without the tables that a strict machine allows to differ. */
+  /** The rows of all tables, other than those that a strict machine allows to differ. */
   #tables(db: Connection): object {
     const except = (this.code.strict ?? this.simulation.machine.strict)?.except ?? [];
     return Object.fromEntries(Object.entries(dumpTables(db)).filter(([name]) => !except.includes(name.toLowerCase())));

@@ -5,24 +5,27 @@ import type { Random } from "../../base/random.js";
 import { isObject } from "../checks/difference.js";
 import { EPOCH } from "../environment/environment.js";
 
-/** From a millisecond to a month. Round steps of time meet round deadlines exactly. */
+/** The steps of time that a run may use, in ms, up to a month. Round steps meet round deadlines exactly. */
 export const PACES = [1, 10, 100, 1e3, 5e3, 1e4, 3e4, 6e4, 3e5, 6e5, 9e5, 36e5, 216e5, 864e5, 6048e5, 2592e6];
 
 const DAY = 864e5;
-/** Time passes before one call in so many. */
+/** The choices for a run: time passes before one call in this many. */
 const CALLS_PER_TICK = [1, 1, 3, 10];
-/** One tick in so many has another pace. */
+/** The choices for a run: one step of time in this many has another length than the run's usual one. */
 const TICKS_PER_LEAP = [5, 100, 1e6, 1e6];
-/** Later times would overflow fields that are wide enough in practice. */
+/** The latest time of day in a run. Later times would overflow fields that are wide enough in practice. */
 const END_OF_TIME = Date.UTC(2060, 0);
-/** In a run that learns its pace, time stands still for so many calls. A deadline minus the time is then one of the machine's durations. */
+/**
+ * In a run that learns its pace, time stands still for this many calls. A deadline minus the time is then one of the
+ * machine's durations.
+ */
 const LEARNING_CALLS = 10;
-/** The ticks in such a duration. */
+/** The choices for a run that learns its pace: the steps of time into which it divides a machine's duration. */
 const DIVISORS = [1, 2, 3, 4, 5, 10];
-/** A run that visits deadlines looks for one after so many calls. */
+/** The choices for a run that jumps to deadlines: it looks for one after this many calls. */
 const CALLS_PER_VISIT = [4, 8, 24];
 const MAX_VISITS = 40;
-/** The ms by which a visit misses its deadline. */
+/** The choices for the ms by which a jump to a deadline misses it. */
 const MISSES = [0, 0, 0, 0, -1, 1];
 const ISO_TIME = /^\d{4}-\d\d-\d\dT.*Z$/;
 const MAX_DURATION = 400 * DAY;
@@ -35,9 +38,9 @@ export class Pace {
   /** Whether all ticks have the same number of calls between them. */
   readonly #isSteady: boolean;
   readonly #learns: boolean;
-  /** 0 unless the run moves from one deadline to the next. */
+  /** The calls between two jumps from one deadline to the next; 0 if the run makes none. */
   readonly #callsPerVisit: number;
-  /** The time at which the run stays until its next look. */
+  /** The deadline to which the run has jumped, and at which time stays until the next {@link look}. */
   #visited: number | undefined;
   #ms: number;
 
@@ -78,7 +81,7 @@ export class Pace {
   }
 }
 
-/** A deadline is a `Date`, its ISO text, or a number of ms or seconds. */
+/** The ms until each deadline in a state. A deadline is a `Date`, its ISO text, or a number of ms or seconds. */
 function timesUntilDeadlines(state: unknown, now: number): number[] {
   const values = [state];
   const durations = new Set<number>();
@@ -95,7 +98,7 @@ function timesUntilDeadlines(state: unknown, now: number): number[] {
   return [...durations];
 }
 
-/** Any day of four years, but often the last of a month: calendars go wrong there. */
+/** Draws a run's first day: any of four years, but often the last of a month, where calendars go wrong. */
 export function drawStart(random: Random): number {
   if (random.oneIn(8)) return EPOCH;
   const month = random.oneIn(2) ? random.pick([1, 2, 12]) : random.between(1, 12);

@@ -49,25 +49,25 @@ export type Mode = "fast" | "compared" | "audit";
 
 export interface SoloResult {
   readonly finding: Finding | undefined;
-  /** Up to the finding. */
+  /** The steps that were taken, up to the one that broke a rule. */
   readonly taken: readonly Taken[];
   /** The steps that repeat the run. */
   readonly steps: readonly SoloStep[];
   /** The member that disagrees with the first, and its last state. */
   readonly dissenter: { readonly id: number; readonly state: unknown } | undefined;
-  /** The members' states in memory themselves. */
+  /** The members' in-memory states themselves, not copies. */
   readonly liveStates: readonly unknown[];
   readonly isDurable: boolean;
-  /** In calls of a fast run in memory. */
+  /** The work of the run, counted in calls of a fast run in memory. */
   readonly cost: number;
 }
 
-/** Each step pays for copying so many words of state. A step that reads the environment may go into debt. */
+/** The words of state that each step earns for copying. A step that reads the environment may go into debt. */
 const WORDS_PER_STEP = 30;
 const MAX_DEBT = 5000;
-/** A fast run checks that one query in so many changes nothing. Its seed decides, which stays when the run is shrunk. */
+/** A fast run checks that one query in this many changes nothing. The query's seed decides, even after shrinking. */
 const QUERIES_PER_CHECK = 64;
-/** Its clock is so far ahead that no other time in a store equals one that it has read. */
+/** The member whose clock is so far ahead that no other time in a store equals one that it has read. */
 const FUTURE_MEMBER = 3;
 const NO_ARGUMENTS: Arguments = { input: undefined };
 const COSTS = {
@@ -78,7 +78,7 @@ const COSTS = {
   word: 0.1,
 };
 
-/** @param watched the ids of calls around which the state is copied in any case */
+/** Does one solo run. `watched` has the ids of calls around which the state is copied in any case. */
 export function runSolo(
   simulation: Simulation,
   source: StepSource,
@@ -90,7 +90,7 @@ export function runSolo(
   return new SoloRun({ ...simulation, isTransient }, source, mode, watched).execute();
 }
 
-/** Such as `command "push"`. */
+/** Names a step in a message, such as `command "push"`. */
 export function subjectOfStep({ code, step }: Taken): string {
   if (step === undefined) return "initial()";
   return step.kind === "upgrade" ? `the migration to version ${code.version}` : subjectOf(step);
@@ -171,7 +171,7 @@ class SoloRun {
     }
   }
 
-  /** The loop awaits only promises, because a tick costs more than a small command. */
+  /** Takes all steps on the first member. It awaits only promises, because a tick costs more than a small command. */
   async #lead(): Promise<void> {
     const member = this.#first;
     const started = await member.start();
@@ -188,7 +188,7 @@ class SoloRun {
     await this.#keepContents(member);
   }
 
-  /** A view or a query may not show what a read has left in a store. */
+  /** Keeps all that a durable store holds, because a view or a query may not show what a read has left there. */
   async #keepContents(member: SoloMember): Promise<void> {
     if (!this.#comparesMembers || !member.store.isDurable || this.#finding !== undefined) return;
     if (this.#taken.some(({ effect }) => effect.reads.some(({ value }) => value !== undefined)))
@@ -219,7 +219,7 @@ class SoloRun {
     );
   }
 
-  /** Skips the call if a schema refuses it. */
+  /** Runs a schema on an argument, and passes its output to `next`. Skips the call if the schema refuses it. */
   #validate(call: SoloCall, name: string, validate: () => unknown, next: (value: unknown) => unknown): unknown {
     const { coverage } = this.simulation;
     const { now, seed } = call;
@@ -352,7 +352,7 @@ class SoloRun {
     });
   }
 
-  /** @param protect copies the state before the step */
+  /** The step as conditions get it; undefined for `initial` or an upgrade. `protect` copies the state before it. */
   #stepOf({ effect: { outcome }, given, step }: Taken, protect?: (state: unknown) => unknown): Step | undefined {
     if (step === undefined || step.kind === "upgrade") return undefined;
     const [now, { read }] = [this.#lastCommandTime ?? step.now, this.#before];
@@ -361,7 +361,7 @@ class SoloRun {
     return new Step(step.name, copyValue(given) as Arguments, copy, now, protect ? () => protect(read()) : read);
   }
 
-  /** Without a read, one more member is enough. */
+  /** The further members that repeat the run. If nothing has read the environment, few are needed. */
   #others(code: Machine): SoloMember[] {
     const { simulation } = this;
     const count = this.#taken.some(({ effect }) => effect.reads.length > 0) ? PROFILE_COUNT - 1 : 1;
@@ -400,7 +400,7 @@ class SoloRun {
       this.#finding ??= checkStoredReads(reads, this.#contents.get(member.id));
   }
 
-  /** @param reads receives those of the step */
+  /** Repeats a step on another member, and compares the effects. `reads` receives the step's reads. */
   #repeat(member: SoloMember, taken: Taken, reads: Read[]): MaybePromise<Finding | undefined> {
     const { code, given, step } = taken;
     const compare = (effect: Effect) => {

@@ -16,29 +16,29 @@ import { audit, explainSolo, reportSolo } from "./shrink.js";
 import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
 import type { SoloStep } from "./steps.js";
 
-/** The first runs are all compared, within this cost. Later, a variable of the module may have stopped changing. */
+/** Up to this cost, all runs compare members. Later, a variable of the module may have stopped changing. */
 const EARLY_COST = 20_000;
-/** After that, comparisons take at most this part of the cost. */
+/** After the early runs, comparisons of members take at most this fraction of the cost. */
 const COMPARED_SHARE = 0.4;
-/** Every call of SQLite may depend on the order of rows, and a comparison costs five fast runs. So it covers only the start of some runs. */
+/** The share of the cost, and the steps of a run, for comparing SQLite's orders of rows. Each costs five fast runs. */
 const ROW_ORDER = { share: 0.1, steps: 64 };
 const RUNS_PER_TAG_CHECK = 3;
-/** A compared run takes its steps at least so many times, and only the first time can be cut short. */
+/** A compared run takes its steps at least this many times, and only the first time can be cut short. */
 const PASSES_PER_COMPARISON = 3;
 
-/** The first errors of each kind are checked for a change of the state, and later ones ever more rarely. */
+/** The number of first errors of each kind that are checked for a change of the state. Later ones rarely are. */
 const WATCHED_ERRORS = 4;
-/** With more kinds, the messages probably differ only in their inputs. */
+/** The most kinds of errors that are told apart. With more, the messages probably differ only in their inputs. */
 const MAX_ERROR_KINDS = 16;
 
 export class SoloSearch {
-  /** Known after {@link prepare}. */
+  /** Whether the machine's store is SQLite. Known after {@link prepare}. */
   isSqlite = false;
-  /** Each caller, with each source that it has read. */
+  /** The reads that have been seen: each handler, with each source that it has read. */
   readonly #knownReads = new Set<string>();
   /** How often each kind of error was thrown. */
   readonly #errors = new Map<string, number>();
-  /** A fast run with real files has raised a false alarm, because a condition changes the state that it gets. */
+  /** Set after a false alarm in a fast run with real files, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #isolated: IsolatedMembers | undefined;
   /** Set when the time limit has ended a run or the search. */
@@ -86,6 +86,7 @@ export class SoloSearch {
   }
 
   /**
+   * Draws solo runs until one fails or the budget is spent.
    * @param seed also that of the first run
    * @param budget `ms` can end the search, but changes no decision before that. So the runs are the same everywhere.
    */
@@ -167,7 +168,7 @@ export class SoloSearch {
     return { mode: compared > 0 ? "compared" : "fast", length: Math.max(compared, last + 1), watched };
   }
 
-  /** A fast run does not know the state before a command that throws, so its replay looks at some of them. */
+  /** The ids of commands that threw and that a replay watches, because a fast run does not know the state before. */
   #errorsToWatch({ taken }: SoloResult): Set<number> {
     const watched = new Set<number>();
     if (this.#errors.size > MAX_ERROR_KINDS && this.#comparedCost > COMPARED_SHARE * this.#cost) return watched;
@@ -182,7 +183,7 @@ export class SoloSearch {
     return watched;
   }
 
-  /** Members can differ after a read or an upgrade. A read on a rare path is always worth it. */
+  /** How many steps of a run are compared among members. A read on a rare path is always worth a comparison. */
   #stepsToCompare({ taken }: SoloResult): number {
     let lastNewRead = -1;
     let mayDiffer = false;

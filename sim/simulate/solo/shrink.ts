@@ -17,7 +17,7 @@ import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { ListedSteps, PunctualSteps } from "./sources.js";
 import { SETUP_INDEX, type SoloStep } from "./steps.js";
 
-/** For all replays together. The time only bounds a slow machine. */
+/** The budget for shrinking, as the cost of all replays together. A time limit only bounds a slow machine. */
 const MAX_COST = 1_000_000;
 const MAX_MS = 10_000;
 const MAX_PAIRED = 24;
@@ -25,7 +25,7 @@ const MAX_PAIRED = 24;
 interface Candidate {
   readonly steps: readonly SoloStep[];
   readonly rule: string | null;
-  /** Undefined before it has run. */
+  /** The result of running the candidate; undefined before it has run. */
   readonly result?: SoloResult;
 }
 
@@ -62,7 +62,7 @@ export async function reportSolo(simulation: Simulation, failed: SoloResult, isC
   return { ...describeSolo(simulation, failed), finding: { ...finding, text }, isCutShort };
 }
 
-/** A failure may show only that timers can be late. */
+/** A note for a failure that does not occur with punctual timers; otherwise empty. */
 async function noteOfLateTimer(simulation: Simulation, { finding, steps }: SoloResult): Promise<string> {
   if (simulation.machine.due === undefined || !/^(invariant|errors)/.test(finding?.rule ?? "")) return "";
   const punctual = new PunctualSteps(steps);
@@ -124,7 +124,7 @@ class SoloShrinker extends InputShrinker<Candidate, SoloStep> {
     yield* this.#change((_, at) => ({ seed: at }));
   }
 
-  /** Tries no time before a step, and then round times. */
+  /** Tries to shorten the time before a step: to none, and then to round times. */
   *#shortenGap(position: number): Search<Candidate> {
     const { steps } = this.trace;
     const gap = (steps[position]?.now ?? 0) - (steps[position - 1]?.now ?? 0);

@@ -18,10 +18,10 @@ import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 export interface StepSource {
   readonly hasUpgrade: boolean;
-  /** Checking tags makes a run several times slower. */
+  /** Set if the run keeps no live queries to check the tags, because that makes it several times slower. */
   readonly skipsTags?: boolean;
   isOver(member: SoloMember, inputs: Inputs): boolean;
-  /** @returns undefined for a step that cannot run now */
+  /** The next step of the run; undefined for a step that cannot run now. */
   next(member: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined>;
 }
 
@@ -47,7 +47,7 @@ export class ListedSteps implements StepSource {
   }
 }
 
-/** The same calls, but each timer runs exactly when it is due. */
+/** Replays the calls of a run, but runs each timer exactly when it is due. */
 export class PunctualSteps implements StepSource {
   readonly hasUpgrade: boolean;
   /** The first timer that the listed steps delay, and by how many ms. */
@@ -86,28 +86,28 @@ function timerStep({ name }: DueCommand, id: number, seed: number, now: number, 
   return { kind: "command", id, name, input: undefined, seed, now, index, isTimer: true };
 }
 
-/** The choices of a run, each as likely as it is frequent here. A run has up to twice its length. */
+/** The lengths that a run picks from, each as likely as it is frequent here. A run has up to twice its length. */
 const LENGTHS = [30, 30, 30, 30, 30, 30, 30, 30, 60, 60, 60, 60, 120, 120, 120, 300, 300, 300, 800, 2500];
 const SMALL_LENGTHS = [60, 120, 240];
 const WEIGHTS = [0, 1, 1, 1, 3, 10];
-/** A run ends after so many refusals in a row, as when all is sold out. But some bugs need many refusals, or a long wait. */
+/** The choices for the refusals in a row that end a run, as when all is sold out. Some bugs need many refusals. */
 const MAX_REFUSALS = [40, 40, 40, 40, 40, 120, 120, Number.POSITIVE_INFINITY];
-/** Parts with a mix of their own, so that a run may fill the state and then drain it. */
+/** The choices for a run's number of phases. Each has its own mix of calls, so a run may fill a state and drain it. */
 const PHASES = [1, 1, 2, 4];
-/** Calls of a durable store are slow, and the budget should hold many runs. */
+/** The most steps of a run with a durable store, whose calls are slow: the budget should hold many runs. */
 const MAX_DURABLE_LENGTH = 1200;
-/** A periodic timer may have months to catch up with. */
+/** The most timers that run between two calls. A periodic timer may have months to catch up with. */
 const MAX_TIMERS_IN_A_ROW = 8;
-/** A timer whose time does not move may be working through equal deadlines. It is stuck after so many runs, and some more for each call. */
+/** The runs without a change of its time, plus some for each call, after which a timer counts as stuck. */
 const MAX_STAYS = 500;
 const STAYS_PER_CALL = 4;
-/** Steps between two looks at the budget. */
+/** The number of steps between two checks of the budget. */
 const STEPS_PER_LOOK = 64;
 
 export class DrawnSteps implements StepSource {
   readonly hasUpgrade: boolean;
   readonly #random: Random;
-  /** For the generators. */
+  /** A skewed source of randomness for the generators. Only some runs have one. */
   readonly #skewed: SkewedRandom | undefined;
   readonly #world: SmallWorld | undefined;
   readonly #length: number;
@@ -115,14 +115,14 @@ export class DrawnSteps implements StepSource {
   readonly #phaseLength: number;
   readonly #upgradeAt: number;
   readonly #pace: Pace;
-  /** Calls may get into the log between a deadline and its timer, as they do during an election. */
+  /** Whether calls may get into the log between a deadline and its timer, as they do during an election. */
   readonly #hasLateTimers: boolean;
   #mix: Simulation["generated"] = [];
   #count = 0;
   #timersInARow = 0;
   /** The step before, if it was a timer. */
   #lastTimer: DueCommand | undefined;
-  /** The runs of that timer in a row that have not moved its time. */
+  /** How many times in a row the last timer has run without moving its time. */
   #stays = 0;
   #isStuck = false;
   #index = SETUP_INDEX;
@@ -192,7 +192,7 @@ export class DrawnSteps implements StepSource {
     return this.#timer(id, due, now);
   }
 
-  /** It runs a millisecond later, because a command that compares times with `<` needs that. */
+  /** Repeats a timer that is still due, 1 ms later for commands that compare with `<`. Warns if it is stuck. */
   #repeatTimer(id: number, due: DueCommand): SoloStep | undefined {
     this.#isStuck = this.#stays > MAX_STAYS + STAYS_PER_CALL * (id - this.#stays);
     if (!this.#isStuck) return this.#timer(id, due, this.#now + 1);

@@ -13,13 +13,13 @@ export class StateBefore {
   #isWanted = false;
   #position = 0;
 
-  /** @param taken grows with the run */
+  /** `taken` is the run's own list of steps, which grows with the run. */
   constructor(
     private readonly simulation: Simulation,
     private readonly taken: readonly Taken[],
   ) {}
 
-  /** A condition has asked too early, and must be evaluated again after {@link catchUp}. */
+  /** Whether a condition has asked for `step.before` too early, and must run again after {@link catchUp}. */
   get isMissed(): boolean {
     return this.#isWanted && this.member === undefined;
   }
@@ -30,7 +30,7 @@ export class StateBefore {
     return this.member.store.state;
   };
 
-  /** Takes all steps but the last. */
+  /** Makes the trailing member take all steps but the last, if a condition has asked for `step.before`. */
   catchUp(): unknown {
     while (this.#isWanted && this.#position < this.taken.length - 1) {
       const { code, given, step } = this.taken[this.#position++] as Taken;

@@ -6,7 +6,7 @@ import type { Call } from "../calls.js";
 export const SETUP_INDEX = 1;
 
 export interface Placed {
-  /** The time of day. It never goes back. */
+  /** The step's time of day. It never goes back. */
   readonly now: number;
   /** The position in the log. It rises from step to step. */
   readonly index: number;

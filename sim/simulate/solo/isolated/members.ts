@@ -19,18 +19,18 @@ import type { SoloCall } from "../steps.js";
 import type { MachineFile } from "./option.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
-/** It has the environment of member 1, and another id. */
+/** The id of the control member, which has the environment of member 1. */
 const CONTROL = PROFILE_COUNT + 1;
-/** Beyond so many calls, only runs that read at a new place are repeated. */
+/** After this many calls, only runs that read at a new place in the code are repeated on isolated members. */
 const MAX_CALLS = { withReads: 30_000, withoutReads: 8000 };
-/** The search hashes a state only so often. Shrinking then finds the call. */
+/** The search hashes a state once in this many calls. Shrinking then finds the call that differs. */
 const STATE_INTERVAL = 16;
-/** Each attempt starts two threads, so shrinking only tries the last calls of the failing run. */
+/** The numbers of a failing run's last calls that shrinking tries. Each attempt starts two threads. */
 const TAILS = [1, 2, 4, 16, Number.POSITIVE_INFINITY];
 
 interface Run {
   readonly seed: number;
-  /** Each with its arguments as the schemas returned them. */
+  /** The run's calls, each with its arguments as the schemas returned them. */
   readonly calls: readonly { readonly call: SoloCall; readonly given: Arguments }[];
 }
 
@@ -42,7 +42,7 @@ export interface Disagreement {
 
 export class IsolatedMembers {
   readonly #runs: Run[] = [];
-  /** After the first check, only a read at a new place is worth more threads. */
+  /** Whether a check is due. After the first one, only a read at a new place is worth more threads. */
   #isDue = true;
   #calls = 0;
   #places = 0;

@@ -7,7 +7,7 @@ import { kindOf } from "../../../../host/base/checks.js";
 
 export interface MachineFile {
   readonly url: string;
-  /** It is that of the command line, and need not load several times at once: it may listen on a port. */
+  /** Whether the file is that of the command line. It need not load several times at once: it may listen on a port. */
   readonly isImplied: boolean;
 }
 

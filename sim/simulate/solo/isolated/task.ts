@@ -5,17 +5,17 @@ import type { Read, Setting } from "../../environment/environment.js";
 import type { SoloCall } from "../steps.js";
 
 export interface MemberTask {
-  /** A URL. */
+  /** The URL of the module that exports the machine. */
   readonly machineFile: string;
   readonly name: string;
   readonly version: number;
   readonly alike: readonly Setting[];
   readonly member: number;
-  /** With inputs as the schemas returned them. */
+  /** The calls of each run, with inputs as the schemas returned them. */
   readonly runs: readonly (readonly SoloCall[])[];
   /** Whether a custom store is compared, by its snapshot. */
   readonly withSnapshots: boolean;
-  /** The state is hashed after every so many calls, and at the end of a run. */
+  /** The state is hashed once in this many calls, and at the end of a run. */
   readonly stateInterval: number;
   /** In an experiment: the places whose reads differ from member to member. */
   readonly varied?: readonly string[] | "all" | undefined;
@@ -26,7 +26,7 @@ export interface MemberReport {
   readonly hashes: readonly (readonly number[])[];
   readonly last: { readonly outcome: Outcome; readonly state: unknown };
   readonly hasCustomStore: boolean;
-  /** A call has read the environment, or a module has while it loaded. */
+  /** Whether a call has read the environment, or a module has while it loaded. */
   readonly hasRead: boolean;
   /** One read of each origin; in an experiment, of each place. */
   readonly reads: readonly Read[];
