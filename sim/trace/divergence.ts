@@ -12,10 +12,10 @@ import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "./replay.js";
 import type { Trace } from "./trace.js";
 
-/** Number of points at which a bracket is compared. */
+/** The number of points at which two runs are compared in one round of narrowing down the step. */
 const MAX_WORDS = 64;
 
-/** One of two runs. */
+/** One of the two runs that are compared. */
 export interface Side {
   readonly trace: Trace;
   readonly core: CoreUnderTest;
@@ -23,7 +23,7 @@ export interface Side {
 
 /** The first step after which two runs differ. */
 export interface Divergence {
-  /** Its position in the traces, from 0 on; -1 if they differ before the first one. */
+  /** The step's position in the traces, from 0 on; -1 if they differ before the first step. */
   readonly at: number;
   /** The differences, in words. */
   readonly differences: readonly string[];
@@ -59,7 +59,7 @@ interface Bracket {
   readonly from: number;
   readonly to: number;
   readonly stride: number;
-  /** Whether arenas are compared, too. */
+  /** Whether the nodes' arenas are compared, beside the effects. */
   readonly arenas: boolean;
 }
 

@@ -10,7 +10,7 @@ export function writeTrace(file: string, trace: Trace): void {
   writeFileSync(file, formatTrace(trace));
 }
 
-/** @throws {TraceError} if the file cannot be read, or contains no trace */
+/** Reads a trace from a file. Throws a {@link TraceError} if the file cannot be read, or contains no trace. */
 export function readTrace(file: string): Trace {
   return parseTrace(readTraceFile(file), file);
 }

@@ -12,7 +12,7 @@ export class TraceError extends Error {
   override readonly name = "TraceError";
 }
 
-/** Why an exact trace does not go as it says, and what to do. */
+/** The end of the error for an exact trace whose replay differs: the likely causes, and what to do. */
 export const CHANGED =
   'it was changed or cut short, or another version wrote it. If you removed lines by hand, set "exact":false in its first line';
 
@@ -21,13 +21,13 @@ interface Ending {
   readonly rule: string | null;
 }
 
-/** The error of an exact trace that ends otherwise than it says. */
+/** The error for an exact trace whose replay ends with another digest or rule than the trace records. */
 export function endsOtherwise(now: Ending, said: Ending): TraceError {
   const [ends, says] = [now, said].map(({ digest: at, rule }) => `digest ${at}, ${rule ?? "no rule broken"}`);
   return new TraceError(`${ends}, and the trace says ${says}: ${CHANGED}`);
 }
 
-/** The version of a format that this code reads and writes. */
+/** The schema of a header's version, which accepts only the one that this code reads and writes. */
 export function version<const Version extends number>(known: Version) {
   return v.literal(known, ({ received }) => `this is version ${received} of the format, and ${known} is known here`);
 }
@@ -55,14 +55,14 @@ export const capacitySchema = v.object({
   quiesceRounds: whole,
 });
 
-/** The start of each kind of header, and the command that reads such a trace. */
+/** By the first key of a header, what such a trace is of, and how to run it. For the error about a wrong kind. */
 const READERS = {
   metalraftTrace: "a cluster of cores: leave out --host",
   metalraftHostTrace: "a cluster of hosts: add --host",
 } as const;
 
 /**
- * Reads the first line, which determines the format of the others.
+ * Parses a trace's first line, which determines the format of the others.
  * @throws {TraceError} that names the file
  */
 export function parseHeader<Schema extends v.GenericSchema>(
@@ -79,10 +79,7 @@ export function parseHeader<Schema extends v.GenericSchema>(
   return parseLine(schema, line.text, `${name}, line ${line.number} (the header)`);
 }
 
-/**
- * Reads a line.
- * @throws {TraceError} that names it as `where`
- */
+/** Parses one line of a trace. Throws a {@link TraceError} that names the line as `where`. */
 export function parseLine<Schema extends v.GenericSchema>(
   schema: Schema,
   line: string,

@@ -8,7 +8,7 @@ import { V8Core } from "../engines/v8-core.js";
 import { type Replayed, replayTrace } from "./replay.js";
 import type { Trace } from "./trace.js";
 
-/** Stores every step that it is told of. */
+/** Collects the steps of a run, for a trace. */
 class Recording {
   readonly steps: TraceStep[] = [];
   readonly tap: Tap = (step, hold) => {

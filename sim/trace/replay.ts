@@ -22,11 +22,11 @@ import type { Trace } from "./trace.js";
 type Of<Name extends StepName> = Extract<Step, { do: Name }>;
 type MessageStep = Of<"DELIVER" | "DROP" | "DUPLICATE" | "HOLD_UP" | "CORRUPT">;
 
-/** Steps may only name nodes and clients that the settings have. */
+/** Replays a trace step by step. Steps may only name nodes and clients that the settings have. */
 export class Replay {
   readonly #actions: CheckedActions;
 
-  /** @param run a new one, unless it continues an existing one */
+  /** `run` is a new run by default. Pass one to continue it. */
   constructor(
     { settings }: Pick<Trace, "settings">,
     core: CoreUnderTest,
@@ -151,7 +151,7 @@ export class Replay {
     return node.isUp && (this.#input(node, step) || this.#operate(node, step));
   }
 
-  /** The faults of a node, whether it runs or not. Clocks stay within the bound unless the run has none. */
+  /** Does a step that is a node's fault, whether it runs or not. Clocks stay within the run's bound, if it has one. */
   #befall(node: SimNode, step: Of<"RATE" | "LOSE_DISK">): boolean {
     const { world } = this;
     if (step.do === "LOSE_DISK") {
@@ -164,14 +164,14 @@ export class Replay {
     return true;
   }
 
-  /** How a node's host behaves from now on, whether the node runs or not. */
+  /** Does a step that changes how a node's host behaves from now on, whether the node runs or not. */
   #hamper(node: SimNode, step: Of<"DEFER_READS" | "REFUSE_CHUNKS">): boolean {
     if (step.do === "DEFER_READS") this.world.deferReads(node, step.on);
     else this.world.refuseChunks(node, step.on);
     return true;
   }
 
-  /** The inputs of a running node. */
+  /** Does a step that is an input to a running node; false if it does not apply. */
   #input(node: SimNode, step: Step): boolean {
     const { world } = this;
     switch (step.do) {
@@ -216,7 +216,7 @@ export class Replay {
     }
   }
 
-  /** The actions of an operator, a disk or a host on a running node. */
+  /** Does a step that is an action of an operator, a disk or a host on a running node. */
   #operate(node: SimNode, step: Step): boolean {
     const { world } = this;
     const { snapshots } = node;
@@ -259,7 +259,7 @@ export class Replay {
     return true;
   }
 
-  /** A timer fires early only if clocks may drift without a bound, because leases rely on the bound. */
+  /** Fires a node's timer. It fires early only if clocks may drift without a bound, as leases rely on the bound. */
   #fire(node: SimNode, { timer }: Of<"TIMER">): boolean {
     const deadline = node.deadlines[timer] ?? UNARMED;
     if (deadline === UNARMED || (node.plan.leaseDrift > 0 && deadline > node.clock)) return false;
@@ -267,7 +267,7 @@ export class Replay {
     return true;
   }
 
-  /** A single clock may jump only if nobody relies on it: a leader's lease ends with its own clock. */
+  /** Advances one node's clock, unless a lease relies on it. A leader's may jump: its lease ends with that clock. */
   #advance(node: SimNode, { ms }: Of<"ADVANCE">): boolean {
     const isReliedOn = node.plan.leaseDrift > 0 && this.world.leasesHold;
     if (isReliedOn && node.core.state.role !== Role.LEADER) return false;
@@ -300,7 +300,7 @@ function positionOf(messages: readonly Envelope[], { at, kind, nth }: MessageSte
 /** The result of a replay. */
 export interface Replayed extends Standing {
   readonly verdict: Verdict;
-  /** Steps that did not apply. */
+  /** The number of steps that did not apply, and were skipped. */
   readonly skipped: number;
   readonly world: World;
 }

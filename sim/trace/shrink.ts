@@ -19,26 +19,26 @@ import { TraceError } from "./json-lines.js";
 import { rerecord } from "./record.js";
 import type { Trace } from "./trace.js";
 
-/** Actions of all replays together, unless the caller says otherwise: about a minute. */
+/** The default budget for shrinking, in actions of all replays together: about a minute. */
 const MAX_ACTIONS = 6_000_000;
 
 /** The cost of a replay in addition to its actions, in actions. */
 const REPLAY_COST = 200;
-/** Shortest jitter of a plan, in ms. */
+/** The shortest election jitter that a plan allows, in ms. */
 const MIN_JITTER = 1;
-/** The rule that an endless flush breaks, and what such a flush costs. */
+/** The name of the rule that an endless flush breaks. */
 const ENDLESS = "termination";
 const ENDLESS_COST = 100_000;
-/** How often a few random steps are removed, and how many at most. */
+/** How many times the shrinker tries to remove a few random steps. */
 const TRIES = 600;
 const MAX_AT_RANDOM = 8;
-/** Longest trace of which all pairs of steps are tried. */
+/** The longest trace in which all pairs of steps are tried for removal. */
 const MAX_PAIRED = 120;
 
 export type Shrunk = ShrunkTrace<Trace>;
 
 export interface ShrinkOptions {
-  /** Actions that all replays together may use. */
+  /** The number of actions that all replays together may use. */
   readonly maxActions?: number;
   /** Receives the number of remaining steps. */
   readonly onProgress?: (steps: number, replays: number) => void;
@@ -132,7 +132,7 @@ class Shrinker extends DeltaDebugging<Trace, TraceStep> {
 
 /** Bytes of the shortest command of a client. */
 const SHORTEST = 8;
-/** No message has this number. */
+/** A number that no message has, so that a step finds its message by its position among those of its kind. */
 const FIRST_OF_KIND = 0;
 
 /** A simpler step: messages do not overtake each other, commands are short, crashes lose everything, flushes follow. */

@@ -28,10 +28,12 @@ export interface Trace {
   readonly settings: Settings;
   /** sha256 of the core that was run. */
   readonly core: string;
-  /** Whether it contains everything that the run did; then every step must apply again. Otherwise steps were removed,
-   * and one that does not apply is skipped. */
+  /**
+   * Whether the trace has everything that the run did, so that every step must apply again. Otherwise steps were
+   * removed, and one that does not apply is skipped.
+   */
   readonly exact: boolean;
-  /** The known result on that core: the digest after the last step, and the first broken rule. */
+  /** The digest of the run after its last step, on the core that was run. */
   readonly digest: string;
   readonly rule: string | null;
   readonly steps: readonly TraceStep[];
@@ -49,13 +51,13 @@ const settingsSchema = v.object({
   nodes: v.pipe(positive, v.maxValue(MAX_NODES)),
   steps: positive,
   faults: v.array(v.picklist(FAULTS)),
-  /** Faults that a trace of an earlier version does not know were not drawn in it. */
+  /** The weight of each kind of step. A kind that an older trace does not list was not drawn in it. */
   weights: v.object(Object.fromEntries(draws.map((draw) => [draw, weightOf(draw)])) as Record<Draw, typeof whole>),
   capacity: capacitySchema,
   membership: v.picklist(MEMBERSHIPS),
   askInvariants: v.boolean(),
   liveness: v.boolean(),
-  /** Traces of runs without sessions may omit this. */
+  /** Whether the clients use sessions. Traces of runs without sessions may omit this. */
   sessions: v.optional(v.boolean(), false),
 });
 
@@ -70,15 +72,14 @@ const headerSchema = v.object({
 
 const lineSchema = v.intersect([stepSchema, v.object({ hold: v.optional(v.boolean()) })]);
 
-/** A trace as text. */
+/** Formats a trace as the text of its file. */
 export function formatTrace({ steps, core, digest, exact, rule, settings }: Trace): string {
   const header = { metalraftTrace: FORMAT, core, exact, digest, rule, settings };
   const lines = steps.map(({ hold, step }) => JSON.stringify(hold ? { ...step, hold } : step));
   return `${[JSON.stringify(header), ...lines].join("\n")}\n`;
 }
 
-/** Reads a trace.
- * @throws {TraceError} that names the line */
+/** Parses the text of a trace. Throws a {@link TraceError} that names the bad line. */
 export function parseTrace(text: string, name: string): Trace {
   const [first, ...lines] = linesOf(text);
   if (lines.length > MAX_STEPS)
