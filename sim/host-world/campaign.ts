@@ -13,7 +13,7 @@ export interface HostCampaignResult extends Readonly<HostTally> {
   readonly jobs: number;
   readonly wallMs: number;
   readonly eventsPerSecond: number;
-  /** By seed. */
+  /** The failing runs, in the order of their seeds. */
   readonly failures: readonly Failure[];
   /** Workers that were lost for good, and why. */
   readonly troubles: readonly string[];
@@ -23,7 +23,7 @@ export interface HostCampaignResult extends Readonly<HostTally> {
   readonly passed: boolean;
 }
 
-/** Runs a campaign. */
+/** Runs a campaign of the host world on several workers, and combines their results. */
 export async function runHostCampaign(
   options: SeedsOptions & {
     /** Runs only worlds of servers. */ readonly servers?: boolean;

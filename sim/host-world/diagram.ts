@@ -18,26 +18,26 @@ import { replayHostTrace } from "./replay.js";
 import type { HostCode } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
-/** Characters of a column, and of the time. */
+/** The width of a node's column in the diagram, in characters. */
 const COLUMN = 7;
 const TIME = 12;
 const MICROSECONDS = 1000;
 const LANES = { FOLLOWER: "|", PRE_CANDIDATE: ":", CANDIDATE: ":", LEADER: "#" } as const;
 const DOWN = " ";
 const GONE = { role: undefined, term: 0, commit: 0 };
-/** Most lines; the diagram says if later ones were left out. */
+/** The most lines of a diagram. It says so if later ones were left out. */
 const MAX_LINES = 20_000;
 
 /** The state of a node that the diagram shows. */
 interface Seen {
   readonly state: string;
-  /** Undefined while it is down. */
+  /** The node's role; undefined while it is down. */
   readonly role: keyof typeof LANES | undefined;
   readonly term: number;
   readonly commit: number;
 }
 
-/** Draws a trace: lines of text. */
+/** Replays a trace, and draws it as a space-time diagram in lines of text. */
 export async function drawHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
@@ -66,7 +66,7 @@ class Drawing {
     return [`${"ms".padEnd(TIME)}${ids}`.trimEnd(), ...this.#lines, ...cut];
   }
 
-  /** Draws the changes of an event. */
+  /** Draws what an event has changed in the world. */
   step({ hosts, queue }: World, { taken }: Script): void {
     this.#time = queue.now;
     const now = hosts.map(see);

@@ -27,9 +27,9 @@ export interface HostRunResult {
   /** Rare paths reached, by name. */
   readonly probes: Readonly<Record<string, number>>;
   readonly elections: number;
-  /** Highest index applied. */
+  /** The highest log index that was applied. */
   readonly commits: number;
-  /** Client operations, and how many of them were answered. */
+  /** The number of operations that clients have begun. */
   readonly operations: number;
   readonly answered: number;
   /** Election timeouts from the end of the faults until everything was well; null if a rule was broken before. */
@@ -37,13 +37,12 @@ export interface HostRunResult {
   /** The broken rule; null if there is none. */
   readonly rule: string | null;
   readonly detail: string | null;
-  /** The last events before it was broken. */
+  /** The last events before the rule was broken. */
   readonly events: readonly string[];
   readonly core: string;
 }
 
-/** In a planned run, faults stop after this many events even if time is left: a multiple of the number in its
- * settings. */
+/** In a planned run, faults stop after this multiple of the planned events, even if time is left. */
 const MAX_GROWTH = 4;
 const MAX_GROWN = 40_000;
 
@@ -71,8 +70,7 @@ function isOver({ queue, steps }: World, planned: number, script: Script | undef
   return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MAX_GROWN, MAX_GROWTH * planned);
 }
 
-/** Does something, and checks that no promise was rejected meanwhile without a handler, because that would end a
- * process in production. */
+/** Calls `run`, and checks that no promise was rejected without a handler, which would end a real process. */
 async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
   const onRejection = (error: unknown) => {
     const what = error instanceof Error ? error.stack : String(error);
@@ -89,7 +87,7 @@ async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
   }
 }
 
-/** A world that has not begun. */
+/** Creates the kind of world that the settings ask for. It has not begun yet. */
 export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): World {
   const { groups, replicas, servers } = settings;
   if (replicas !== undefined) return new LedgerWorld({ ...settings, replicas }, core, script);

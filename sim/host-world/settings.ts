@@ -13,14 +13,14 @@ import type { ServerScenario } from "./servers/settings.js";
 export type Sabotage = NodeSabotage & KvSettings["sabotage"];
 
 export interface HostSettings extends NodeSettings, KvSettings {
-  /** Events until faults stop. */
+  /** The number of events until faults stop. */
   readonly steps: number;
   readonly sabotage: Sabotage;
-  /** Makes it a world of whole servers. Otherwise it is a world of nodes. */
+  /** Makes the run a world of whole servers. By default, it is a world of nodes. */
   readonly servers?: ServerScenario | undefined;
-  /** Makes it a world of replicas. */
+  /** Makes the run a world of replicas. */
   readonly replicas?: ReplicaScenario | undefined;
-  /** Makes it a world of group hosts, with so many groups. */
+  /** Makes the run a world of group hosts, with this many groups. */
   readonly groups?: number | undefined;
   /** The application on the nodes; the key-value store by default. */
   readonly application?: ApplicationFactory | undefined;
@@ -31,7 +31,7 @@ export type HostCode = Partial<Pick<HostSettings, "sabotage" | "application">>;
 
 export const MAX_HOSTS = 7;
 
-/** Most members, including those that replace others. */
+/** The most members of a run, including those that replace others. */
 const MAX_MEMBERS = 16;
 
 export const HOST_CAPACITY: Capacity = {
@@ -67,7 +67,7 @@ const DEFAULTS: HostSettings = {
   sabotage: {},
 };
 
-/** The settings that differ from the defaults. */
+/** Complete settings: the given ones, and defaults for the rest. */
 export function hostSettings(given: Partial<HostSettings> = {}): HostSettings {
   return { ...DEFAULTS, ...given };
 }

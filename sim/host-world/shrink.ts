@@ -12,21 +12,20 @@ import { replayHostTrace } from "./replay.js";
 import type { HostCode } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
-/** Events of all replays together, unless the caller says otherwise: some minutes. */
+/** The default budget for shrinking, in events of all replays together: some minutes. */
 const MAX_EVENTS = 5_000_000;
 /** The cost of a replay in addition to its events, in events. */
 const REPLAY_COST = 200;
-/** Number of parts of the time to try if a rule is broken only after faults have stopped. */
+/** The fractions of a run's time after which the shrinker tries to stop the faults. */
 const PARTS = [0, 1 / 16, 1 / 8, 1 / 4, 1 / 2, 3 / 4];
-/** Number of parts of the time into which everything is compressed, and the shortest time that is worth it, in
- * microseconds. */
+/** The fractions of a run's time into which the shrinker tries to compress its faults. */
 const HASTES = [1 / 8, 1 / 2];
 const MIN_TIME = 100_000;
-/** Longest trace of which all pairs of faults are tried. */
+/** The longest trace in which all pairs of faults are tried for removal. */
 const MAX_PAIRED = 24;
 
 export interface HostShrinkOptions extends HostCode {
-  /** Events that all replays together may use. */
+  /** The number of events that all replays together may use. */
   readonly maxEvents?: number;
   /** Receives the number of remaining faults. */
   readonly onProgress?: (faults: number, replays: number) => void;

@@ -13,11 +13,10 @@ import { addHostRun, addHostTally, emptyHostTally, type HostTally } from "./tall
 import { formatHostTrace, type HostTrace } from "./trace.js";
 import { ENDLESS_TICK, Watchdog } from "./watchdog.js";
 
-/** Events that may be spent on shrinking a failure. There may be more to find, and a failure can be shrunk further
- * later. */
+/** The events that a campaign spends on shrinking a failure. It can be shrunk further later. */
 const SHRINKING = 500_000;
 
-/** @param settingsOf returns the settings for a seed */
+/** The simulator of hosts for a campaign. `settingsOf` returns the settings for a seed. */
 export function hostSimulator(
   core: CoreModule,
   settingsOf: (seed: number) => Partial<HostSettings> = drawHostSwarm,

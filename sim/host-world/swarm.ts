@@ -8,16 +8,16 @@ import { drawReplicaSwarm } from "./ledger/settings.js";
 import { drawServerSwarm } from "./servers/swarm.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 
-/** Numbers of nodes, each as often as it appears here. */
+/** The numbers of nodes that a run picks from, each as likely as it is frequent here. */
 const NODES = [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7];
-/** Faults stay with a chance of 1 to CHANCES out of CHANCES. */
+/** A run keeps each kind of fault with a chance of 1 to CHANCES out of CHANCES. */
 const CHANCES = 4;
 /** One run in this many may have disasters, and then often. Each one cuts short the time that other faults need. */
 const DISASTERS = 8;
 const DISASTER_FACTORS = [3, 10, 30];
 /** In one run in this many, members move to new addresses. */
 const MOVES = 6;
-/** Multipliers for the rates. */
+/** The multipliers that a run picks from for the rate of each fault. */
 const FACTORS = [0.3, 1, 1, 3, 10];
 const STEPS = { least: 4000, most: 40_000 } as const;
 const SEGMENTS = [256, 1024, 4096, 4096, 65536];
@@ -25,30 +25,30 @@ const SNAPSHOTS = [0, 15, 60, 60, 200];
 const KEPT = [0, 10, 10, 100];
 const THINKING = [10, 40, 40, 200];
 const CHAOS = [80, 300, 300, 1000];
-/** How far clocks drift apart in a run with leases, in thousandths. */
+/** The choices for how far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 50, 200];
-/** Rounds after which a group quiesces. */
+/** The choices for the idle heartbeats after which a group quiesces; 0 for never. */
 const QUIESCE_ROUNDS = [0, 0, 0, 3];
 const SESSIONS = [2, 1024, 1024];
 const CLIENTS = [1, 4, 4, 8];
 /** One run of a campaign in this many is a world of servers. */
 const SERVERS = 4;
-/** And one in this many is a world of group hosts. */
+/** One run of a campaign in this many is a world of group hosts. */
 const GROUP_HOSTS = 8;
 const GROUPS = [1, 3, 3, 6];
 const HOSTS_OF_GROUPS = [2, 3, 3, 3, 3, 5];
-/** Multipliers for the rates of rot, which each of those worlds has. */
+/** The multipliers for the rates of bit rot, which every world of group hosts has. */
 const ROT_FACTORS = [1, 3, 10];
 /** One run in this many, of each kind of world, has shortages of file descriptors. */
 const EMFILE_RUNS = 5;
 const KEYS = [1, 6, 6, 12];
-/** The world draws from the seed itself; this makes another sequence of numbers. */
+/** Mixed into the seed, so that the settings get other random numbers than the world itself. */
 const SALT = 0x2f0b4a91;
 
-/** With a log that outlasts its snapshots, a new replica replays it or copies a state. Otherwise it gets a snapshot. */
+/** A capacity whose log outlasts its snapshots, so a new replica replays it or copies a state, without a snapshot. */
 const LONG_LOG = { ...HOST_CAPACITY, keepEntries: 10_000 };
 
-/** The worlds that a campaign can run. */
+/** For each kind of campaign, the function that draws a run's settings from its seed. */
 export const SWARMS = {
   all: withEmfile(drawHostSwarm),
   servers: withEmfile(drawServerSwarm),
@@ -73,7 +73,7 @@ export function swarmOf({
   return servers === true ? "servers" : "all";
 }
 
-/** A world of nodes, of servers, or of group hosts. */
+/** Draws the settings for a seed: a world of nodes, of servers, or of group hosts. */
 export function drawHostSwarm(seed: number): Partial<HostSettings> {
   if (seed % GROUP_HOSTS === GROUP_HOSTS / 2) return drawGroupSwarm(seed);
   return seed % SERVERS === SERVERS - 1 ? drawServerSwarm(seed) : drawNodeSwarm(seed);

@@ -41,7 +41,7 @@ export const HOST_PROBES: readonly string[] = [
   ...["TRUNCATED", "READ_BACK", "SNAPSHOT", "CONFIGURATION", "QUORUM_LOST", "LOYAL", "TRANSFER"],
 ];
 
-/** The same for worlds of servers. */
+/** The rare paths that every campaign of worlds of servers must reach. */
 const SERVER_PROBES: readonly string[] = [
   "servers stopped",
   "servers ended by an error of the disk",
@@ -76,7 +76,7 @@ const SERVER_PROBES: readonly string[] = [
   "files of removed nodes deleted",
 ];
 
-/** The same for worlds of replicas. */
+/** The rare paths that every campaign of worlds of replicas must reach. */
 const REPLICA_PROBES: readonly string[] = [
   "emptied replicas refused",
   "mix-ups refused",
@@ -119,10 +119,10 @@ const REPLICA_PROBES: readonly string[] = [
   "disturbed step: the entry of a replacement",
 ];
 
-/** Sums over runs. */
+/** The totals of a campaign's runs of the host world. */
 export interface HostTally {
   runs: number;
-  /** ms. */
+  /** The virtual time of all runs together, in ms. */
   virtualMs: number;
   events: number;
   elections: number;
@@ -146,7 +146,7 @@ export function emptyHostTally(): HostTally {
   return { ...sums, faults, probes, slowestRecovery: 0 };
 }
 
-/** Adds a run. */
+/** Adds a run's result to a tally. */
 export function addHostRun(tally: HostTally, result: HostRunResult): void {
   const { recovery, steps: events, ...others } = result;
   const { answered, commits, elections, faults, operations, probes, virtualMs } = others;
@@ -169,7 +169,7 @@ export function missedBy(faults: Readonly<Record<string, number>>, probes: Reado
   return [...missedFaults, ...missedProbes];
 }
 
-/** The same for the worlds of servers among the runs. */
+/** The faults and rare paths of worlds of servers that a campaign has never met. */
 export function missedByServers({ faults, probes }: HostTally): string[] {
   return [...SERVER_FAULTS.filter((fault) => !faults[fault]), ...SERVER_PROBES.filter((probe) => !probes[probe])];
 }

@@ -26,23 +26,22 @@ import { type HostCode, type HostSettings, MAX_HOSTS } from "./settings.js";
 
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;
-/** Most faults of a file. */
+/** The most faults that a trace file may list. */
 const MAX_INJECTIONS = 1_000_000;
-/** Limits for the settings in a file from elsewhere: far beyond real runs, but quick to handle. */
+/** The most clients that a trace file may ask for: far beyond real runs, but quick to handle. */
 const MAX_CLIENTS = 1000;
 const MAX_GROUPS = 100;
 const MAX_KEYS = 1000;
 const MAX_DRAWN = 1_000_000_000;
 
 export interface HostTrace extends Plan {
-  /** Replacements for parts of the hosts are code, and not in any file. */
+  /** The run's settings, without the replacements for parts of the hosts, which are code. */
   readonly settings: Omit<HostSettings, keyof HostCode>;
   /** sha256 of the core that was run. */
   readonly core: string;
-  /** Whether it contains everything that the run did; then the digest must match its header. Otherwise faults were
-   * removed by hand. */
+  /** Whether the trace has every fault of its run, so that the digest must match. Otherwise some were removed. */
   readonly exact: boolean;
-  /** The known result on that core, and the first broken rule. */
+  /** The digest of the run, on the core that was run. */
   readonly digest: string;
   readonly rule: string | null;
 }
@@ -131,15 +130,14 @@ const injectionSchema = v.object({
   what: v.exactOptional(v.string()),
 });
 
-/** A trace as text. */
+/** Formats a trace of the host world as the text of its file. */
 export function formatHostTrace({ core, digest, end, exact, injections, rule, settings }: HostTrace): string {
   const faults = formatHostFaults(settings.faults);
   const header = { metalraftHostTrace: FORMAT, core, exact, digest, rule, end, settings: { ...settings, faults } };
   return `${[header, ...injections].map((line) => JSON.stringify(line)).join("\n")}\n`;
 }
 
-/** Reads a trace.
- * @throws {TraceError} that names the line */
+/** Parses the text of a trace of the host world. Throws a {@link TraceError} that names the bad line. */
 export function parseHostTrace(text: string, name: string): HostTrace {
   const [first, ...lines] = linesOf(text);
   if (lines.length > MAX_INJECTIONS) {
@@ -154,7 +152,7 @@ export function writeHostTrace(file: string, trace: HostTrace): void {
   writeFileSync(file, formatHostTrace(trace));
 }
 
-/** @throws {TraceError} if the file cannot be read, or contains no trace */
+/** Reads a trace of the host world from a file. Throws a {@link TraceError} if it is unreadable or no trace. */
 export function readHostTrace(file: string): HostTrace {
   return parseHostTrace(readTraceFile(file), file);
 }

@@ -17,7 +17,7 @@ export const ENDLESS_TICK = "endless tick";
 export const Progress = { STEP: 0, TIME: 1, LABEL: 2, NODE: 3, COUNT: 4 } as const;
 
 const CHECK_MS = 100;
-/** Checks in a row that find the same event. They are counted, not timed, so a suspended process raises no alarm. */
+/** The checks in a row after which one event counts as endless. They are not timed: a process may be suspended. */
 const MAX_CHECKS = 100;
 
 export interface WatchdogWorkerData {
@@ -54,7 +54,7 @@ export class Watchdog {
     return result;
   }
 
-  /** @returns undefined if an event does not end */
+  /** Awaits the result of the worker's run; undefined if an event does not end. */
   async #resultOf(worker: Worker): Promise<HostRunResult | undefined> {
     let timer: NodeJS.Timeout | undefined;
     try {

@@ -13,7 +13,7 @@ import type {
 import type { EntryPosition } from "../../../host/traits/machine.js";
 import type { LogRecord } from "./log-record.js";
 
-/** The snapshots that were created on a disk; outlives the processes. */
+/** The record of the snapshots that were created on a disk. It outlives the processes. */
 export class SnapshotRecord {
   /** The snapshots that the node took itself. */
   readonly own = new Set<number>();
@@ -38,10 +38,10 @@ export class SnapshotRecord {
 
 export interface SnapshotChecks {
   readonly record: SnapshotRecord;
-  /** Whether the node is taking a snapshot of its own; asked when it begins. */
+  /** Whether the node is taking a snapshot of its own. Called when a snapshot begins. */
   readonly takes: () => boolean;
   readonly isAlive: () => boolean;
-  /** A snapshot with this configuration was committed. */
+  /** Called when a snapshot with this configuration is committed. */
   readonly committed: (index: number, configuration: string) => void;
   readonly broken: (detail: string) => void;
 }

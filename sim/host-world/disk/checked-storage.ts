@@ -12,13 +12,13 @@ export interface StorageChecks {
   readonly process: Process;
   /** Receives what was found when the log was opened; an exception prevents the node from starting. */
   readonly found: (finding: Finding) => void;
-  /** Called when the record continues from what was found. */
+  /** Called when the record of the log continues from what was found on the disk. */
   readonly adopted?: () => void;
   /** Called when the node finds its disk too damaged to start. */
   readonly salvaged?: () => void;
   /** Whether the node has not started taking part yet. */
   readonly starts: () => boolean;
-  /** Receives what is wrong with a vote. */
+  /** Called with a description if the node's vote breaks a rule. */
   readonly voted: (detail: string) => void;
 }
 

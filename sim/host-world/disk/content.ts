@@ -10,7 +10,7 @@ export class Content {
     return this.#length;
   }
 
-  /** The bytes; they change when the file does. */
+  /** The file's bytes, as a view that changes when the file does. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }

@@ -3,10 +3,10 @@
 import { StorageError } from "../../../host/traits/storage.js";
 import { DiskError } from "./mount.js";
 
-/** Most nested causes to examine. */
+/** The most nested causes of an error that are examined. */
 const MAX_CAUSES = 8;
 
-/** Whether an injected disk error caused this one. A short lack of file descriptors excuses no failure. */
+/** Whether an injected disk error is among an error's causes. A short lack of file descriptors excuses no failure. */
 export function isSimulated(error: unknown): boolean {
   for (let cause = error, depth = 0; cause instanceof Error && depth < MAX_CAUSES; cause = cause.cause, depth++) {
     if (cause instanceof DiskError) return cause.code !== "EMFILE";

@@ -10,7 +10,7 @@ import { Content } from "./content.js";
 
 export const SECTOR = 512;
 const PAGE = 4096;
-/** One rot in this many takes a whole sector. */
+/** One case of bit rot in this many destroys a whole sector. */
 const WHOLE_SECTOR = 3;
 /** One lost write in this many at a file's end leaves zeros: the size was durable, the bytes were not. */
 const ZEROS = 4;
@@ -18,7 +18,7 @@ const ZEROS = 4;
 export interface Write {
   readonly at: number;
   readonly bytes: Uint8Array;
-  /** Where it really goes, if it is misdirected. */
+  /** Where the write really lands, if it is misdirected. */
   readonly stray: { readonly inode: Inode; readonly at: number } | undefined;
 }
 
@@ -27,14 +27,14 @@ export interface Rot {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly before: Uint8Array;
-  /** Reads of the sector fail with EIO until it is written again. */
+  /** Whether reads of the sector fail with EIO until it is written again. */
   readonly isUnreadable?: boolean;
 }
 
 type Change = (Write | { readonly size: number }) & {
-  /** Counts the changes to a file. */
+  /** The change's number among all changes to its file. */
   readonly serial: number;
-  /** A sync reported it as durable, but it is not. */
+  /** Whether a sync has reported the change as durable, although it is not. */
   lied: boolean;
 };
 
@@ -42,7 +42,7 @@ type Change = (Write | { readonly size: number }) & {
 interface Outcomes {
   readonly random: Rng;
   readonly faults: Faults;
-  /** The node, and the number of the power failure. */
+  /** The site of the faults: the node, and the number of the power failure. */
   readonly site: Site;
   readonly sectorBytes?: number | undefined;
 }
@@ -50,22 +50,22 @@ interface Outcomes {
 export class Inode {
   readonly cached = new Content();
   readonly durable = new Content();
-  /** Durable data was destroyed, without regard to other copies. */
+  /** Whether durable data of the file was destroyed, without regard to copies on other nodes. */
   damaged = false;
-  /** Rot of which other copies remain. */
+  /** The file's bit rot in data of which other nodes keep a copy. */
   rots: Rot[] = [];
-  /** A sector of the last synced changes was destroyed, which may look like a torn write. */
+  /** Whether a sector of the last synced changes was destroyed, which may look like a torn write. */
   endDamaged = false;
   /** The offsets of the unreadable sectors. */
   #badSectors: number[] = [];
-  /** Where the last synced changes begin. */
+  /** The offset at which the last synced changes begin. */
   #last = 0;
   #pending: Change[] = [];
   /** Writes in progress. */
   readonly #started = new Set<Write>();
   #serial = 0;
 
-  /** The newest change. */
+  /** The serial number of the newest change to the file. */
   get serial(): number {
     return this.#serial;
   }
@@ -92,7 +92,7 @@ export class Inode {
     return write;
   }
 
-  /** Ends a write that did `length` bytes. */
+  /** Ends a write, of which `length` bytes were written. */
   finish(write: Write, length: number): void {
     this.#started.delete(write);
     const done = { ...write, bytes: write.bytes.subarray(0, length) };
@@ -106,7 +106,7 @@ export class Inode {
     this.#pending.push({ size, serial: ++this.#serial, lied: false });
   }
 
-  /** Makes the changes up to this one durable. */
+  /** Makes the changes up to this serial number durable. */
   sync(serial: number): void {
     const done = this.#pending.filter((change) => change.serial <= serial);
     this.#promise(done);
@@ -117,25 +117,25 @@ export class Inode {
     this.#pending.splice(0, done.length);
   }
 
-  /** Reports the changes up to this one as durable. */
+  /** Reports the changes up to this serial number as durable, without making them so. */
   lie(serial: number): void {
     const said = this.#pending.filter((change) => change.serial <= serial);
     this.#promise(said);
     for (const change of said) change.lied = true;
   }
 
-  /** A sync failed: the changes count as written, but are not. The contents of the drive's own cache stay there. */
+  /** Fails a sync: the changes count as written, but never reach the disk. Those in the drive's cache stay there. */
   forget(serial: number): void {
     this.#pending = this.#pending.filter((change) => change.serial > serial || change.lied);
   }
 
-  /** The process ended: the system finishes what was in progress. */
+  /** Finishes the writes in progress, as the system does when their process ends. */
   kill(): void {
     for (const write of [...this.#started]) this.finish(write, write.bytes.length);
   }
 
   /**
-   * Power fails.
+   * Simulates a power failure, which keeps a random part of the unsynced changes.
    * @returns whether something is lost that a sync had reported as durable
    */
   powerLoss(outcomes: Outcomes): boolean {
@@ -175,7 +175,7 @@ export class Inode {
     return brokeWord;
   }
 
-  /** Draws rot for a file that is not empty. */
+  /** Draws bit rot for the file, which must not be empty. */
   drawRot(random: Rng): Rot {
     const { bytes: durable } = this.durable;
     const hit = random.below(durable.length);
@@ -190,7 +190,7 @@ export class Inode {
     return { at, before, bytes, isUnreadable: isGarbage && hit % 2 === 0 };
   }
 
-  /** Rot that may take the only copy of something. */
+  /** Applies bit rot that may destroy the only copy of some data. */
   rot(rot: Rot): void {
     this.#spoil(rot);
     this.damaged = true;
@@ -199,7 +199,7 @@ export class Inode {
     if (rot.bytes.length > 1 && end > this.#last) this.endDamaged = true;
   }
 
-  /** Rot of which another copy remains. */
+  /** Applies bit rot to data of which another node keeps a copy. */
   scatter(rot: Rot): void {
     this.#spoil(rot);
     this.rots.push(rot);
@@ -223,7 +223,7 @@ export class Inode {
     else this.durable.write(change.at, change.bytes);
   }
 
-  /** A synced write may have replaced the damage. */
+  /** Updates the marks of damage after a synced write, which may have replaced the damaged bytes. */
   #heal(change: Change): void {
     if ("size" in change) return;
     if (change.stray !== undefined) {
@@ -245,7 +245,7 @@ export class Inode {
     if (end > this.durable.length) this.durable.resize(end);
   }
 
-  /** @param unit the number of bytes that the disk writes as a whole */
+  /** Keeps a random part of a torn write. `unit` is the number of bytes that the disk writes as a whole. */
   #keepPart(change: Change, unit: number, outcomes: Outcomes): void {
     const { faults, random } = outcomes;
     if ("size" in change || change.stray !== undefined) {
@@ -281,7 +281,7 @@ function tornBy(isLost: boolean, { faults, site, random, sectorBytes = SECTOR }:
   return isPage ? PAGE : isSector ? sectorBytes : 0;
 }
 
-/** A write from the beginning of its first sector on. */
+/** Extends a write backwards to the beginning of its first sector. */
 function widen(change: Change, cache: Content, { sectorBytes = SECTOR }: Outcomes): Change {
   if ("size" in change || change.stray !== undefined) return change;
   const at = change.at - (change.at % sectorBytes);

@@ -3,11 +3,11 @@
 import type { Rng } from "../kernel/rng.js";
 import type { Volume } from "./volume.js";
 
-/** Damage hits one of the last matches, because a snapshot covers most others. */
+/** Damage hits one of this many last matching entries, because a snapshot covers most others. */
 const RECENT_MATCHES = 8;
 
 /**
- * Flips a bit in an entry that contains these bytes.
+ * Flips a bit in a log entry that contains these bytes.
  * @returns whether the log has such an entry
  */
 export function damageEntry(volume: Volume, directory: string, pattern: Uint8Array, random: Rng): boolean {

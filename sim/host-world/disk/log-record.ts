@@ -14,8 +14,8 @@ type LogWrite = (log: LogImage, last?: number) => void;
 /** How a log that was found compares with the record. */
 export interface Finding {
   /**
-   * `whole`: everything reported durable is there. `short`: it ends before that, but within what the last sync covered.
-   * `old`: it ends before the last sync. `alien`: it was never written like this.
+   * The verdict. `whole`: everything reported durable is there. `short`: it ends before that, but within what the last
+   * sync covered. `old`: it ends before the last sync. `alien`: it was never written like this.
    */
   readonly kind: "whole" | "short" | "old" | "alien";
   readonly detail: string;
@@ -114,15 +114,15 @@ class LogImage {
 }
 
 export class LogRecord {
-  /** A repair has begun to replace the log since it was last opened. */
+  /** Whether a repair has begun to replace the log since it was last opened. */
   isRepaired = false;
   /** The log before the batch that became durable last. */
   #base = new LogImage();
-  /** The writes of that batch, followed by those that are not durable. */
+  /** The writes of the batch that became durable last, followed by those that are not durable. */
   #writes: LogWrite[] = [];
-  /** How many of them are durable. */
+  /** How many of `#writes` are durable. */
   #durable = 0;
-  /** Sequence number of the first of them, minus one. */
+  /** The sequence number of the first of `#writes`, minus one. */
   #sequence = 0;
 
   write(change: LogWrite): void {
@@ -146,7 +146,7 @@ export class LogRecord {
     this.write((log) => log.compact(index));
   }
 
-  /** The writes up to this sequence number were reported durable. */
+  /** Records that the writes up to this sequence number were reported durable. */
   durable(sequence: number): void {
     const count = sequence - this.#sequence;
     if (count <= this.#durable) return;
@@ -155,7 +155,7 @@ export class LogRecord {
     this.#durable = count - this.#durable;
   }
 
-  /** Compares what was found with the record. */
+  /** Compares the log that was found on the disk with the record. */
   checks(recovered: Recovered): Finding {
     const found = LogImage.of(recovered);
     const log = this.#base.clone();
@@ -203,13 +203,13 @@ export class LogRecord {
     return this.#written(this.#durable).state.last;
   }
 
-  /** Returns the term of each entry; undefined if there is none, "snapshot" if the log begins after it. */
+  /** Returns a lookup of entries' terms. It gives undefined for none, and "snapshot" if the log begins later. */
   terms(): (index: number) => number | "snapshot" | undefined {
     const log = this.#written();
     return (index) => log.termAt(index);
   }
 
-  /** Continues with what was found. */
+  /** Continues the record from the log that was found on the disk. */
   adopt(recovered: Recovered): void {
     this.isRepaired = false;
     this.#base = LogImage.of(recovered);
@@ -218,7 +218,7 @@ export class LogRecord {
     this.#sequence = 0;
   }
 
-  /** The log with so many of the recent writes; by default with all, durable or not. */
+  /** The log after `count` of the recent writes; by default after all, durable or not. */
   #written(count = this.#writes.length): LogImage {
     const log = this.#base.clone();
     for (const write of this.#writes.slice(0, count)) write(log);

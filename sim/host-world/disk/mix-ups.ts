@@ -18,13 +18,13 @@ import type { World } from "../kernel/world.js";
 import { isSimulated } from "./errors.js";
 import type { Volume } from "./volume.js";
 
-/** No member of a world has this machine, or this id. */
+/** A machine that no member of a world has. */
 export const OTHER_MACHINE = defineMachine({ name: "other", initial: () => ({}), commands: {} }) as Machine;
 export const OTHER_ID = 9999;
 
 const BACKUP_NAMES = { directory: "/backups", partial: "/backups/last.part", final: "/backups/last" };
 
-/** Its methods reject if the disk fails. */
+/** Tries mix-ups of a member's directory or backup, and expects refusals. Its methods reject if the disk fails. */
 export class MixUps {
   constructor(
     private readonly world: Pick<World, "probe" | "violate">,
@@ -47,7 +47,7 @@ export class MixUps {
     });
   }
 
-  /** @param owners undefined stands for the key-value server */
+  /** Writes a backup, and expects each wrong owner's restore to be refused. Undefined is the key-value server. */
   async restore(
     position: EntryPosition,
     pieces: Iterable<Uint8Array>,

@@ -11,7 +11,7 @@ import type { Process } from "../kernel/process.js";
 import { Inode, type Write } from "./inode.js";
 import type { Volume } from "./volume.js";
 
-/** Longest duration of calls, in microseconds; a sync takes longer than a write. */
+/** The longest duration of a write or a similar call of the disk, in microseconds. */
 const WRITE_TIME = 300;
 const SYNC_TIME = 4000;
 const SLOW_TIME = 2_000_000;
@@ -19,8 +19,7 @@ const MICROSECONDS = 1000;
 /** The calls that need a file descriptor. */
 const OPENING_CALLS = new Set(["open", "list", "makeFolder", "syncFolder"]);
 
-/** Never resolves. Each call gets its own, because a shared promise would keep everything that waits for it in
- * memory. */
+/** A promise that never resolves. Each call makes a new one: a shared one would keep all its waiters in memory. */
 function never(): Promise<never> {
   return new Promise(() => undefined);
 }
@@ -29,7 +28,7 @@ function withSlashes(path: string): string {
   return path.replaceAll("\\", "/");
 }
 
-/** An error of the system. */
+/** A simulated error of a system call, such as EIO. */
 export class DiskError extends Error {
   constructor(readonly code: string) {
     super(`${code}: simulated`);
@@ -38,7 +37,7 @@ export class DiskError extends Error {
 
 /** The disk as a process sees it, until the process ends. */
 export class Mount implements FileSystem {
-  /** A file that fails to open again would be lost. That is rot, which must leave a copy; so a random error comes once. */
+  /** The file that has just failed to open. A second failure would lose the file, so the next try gets no error. */
   private failedToOpen: string | undefined;
   readonly after?: (ms: number, task: () => void) => void;
   readonly handles = new Set<{ readonly inode: Inode }>();
@@ -127,10 +126,7 @@ export class Mount implements FileSystem {
     }
   }
 
-  /**
-   * Records a call, which may be made to fail.
-   * @param isSpared from a random error
-   */
+  /** Records a call of the disk, and may make it fail. With `isSpared`, it gets no random error. */
   call(name: string, file?: string, isSpared = false): void {
     this.process.onCall(name, file);
     if (!this.process.alive) throw new DiskError("EBADF");
@@ -163,7 +159,7 @@ export class Mount implements FileSystem {
     }
   }
 
-  /** Whether a sync lies. */
+  /** Draws whether a sync returns without making anything durable. */
   lies(): boolean {
     const { site, options } = this.volume;
     const { faults, mayDamage, random } = options;
@@ -177,7 +173,7 @@ export class Mount implements FileSystem {
     return new DiskError("ENOSPC");
   }
 
-  /** Whether the process that uses this still exists. */
+  /** Whether the process that uses this mount still exists. */
   get alive(): boolean {
     return this.process.alive;
   }
@@ -185,7 +181,7 @@ export class Mount implements FileSystem {
 
 class SimFile implements WalFile {
   private open = true;
-  /** A read that fails again would be a bad sector. That is rot, which must leave a copy; so a random error comes once. */
+  /** Whether a read has just failed. A second failure would amount to a bad sector, so the next read gets no error. */
   private hasFailedRead = false;
   private inFlight = 0;
   readonly writeNow?: (bytes: Uint8Array, at: number) => void;
@@ -286,7 +282,7 @@ class SimFile implements WalFile {
     inode.finish(write, bytes.length);
   }
 
-  /** Writes, perhaps only partly. */
+  /** Writes bytes, perhaps only some of them, and resolves with their number. */
   private async writeSome(bytes: Uint8Array, at: number): Promise<number> {
     const { inode, volume } = this;
     // The system cuts a write short only between two sectors.
@@ -315,7 +311,7 @@ class SimFile implements WalFile {
     }
   }
 
-  /** How many of these bytes a call handles. */
+  /** Draws how many of `length` bytes a read or a write handles. */
   private shorten(length: number): number {
     const { site, options } = this.volume;
     const { faults, random } = options;

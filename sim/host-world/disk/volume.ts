@@ -14,11 +14,11 @@ import { type Inode, type Rot, SECTOR } from "./inode.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
 const MAX_OWED = 3_000_000;
-/** With fewer bytes than this on a disk, or in a file, nothing rots, because the damage would show little. */
+/** The fewest durable bytes on a disk for bit rot to happen, because damage to less would show little. */
 const MIN_ROT = 2048;
 const MIN_FILE = 128;
 
-/** One that is not durable yet. */
+/** A change of a file's name that is not durable yet. */
 type PendingName = NameChange<Inode> & {
   readonly serial: number;
   lied: boolean;
@@ -32,7 +32,10 @@ export interface VolumeOptions {
   readonly faults: Faults;
   /** The unit in which writes tear. Default: 512. */
   readonly sectorBytes?: number;
-  /** Whether it refuses to sync directories, as on Windows. Names then reach the disk in order, at the latest with the sync of a file. */
+  /**
+   * Whether the disk refuses to sync directories, as on Windows. Names then reach the disk in order, at the latest with
+   * the sync of a file.
+   */
   readonly isWindows?: boolean;
   /** Whether durable data on this disk may be destroyed now, because the others do not need it. */
   readonly mayDamage: () => boolean;
@@ -41,29 +44,29 @@ export interface VolumeOptions {
 export class Volume {
   /** The files, as processes read them. */
   names = new Map<string, Inode>();
-  /** Data is gone that a sync had reported as durable, and it is not known yet whether that matters. */
+  /** Whether data is gone that a sync had reported as durable, and it is not known yet whether that matters. */
   brokeWord = false;
-  /** Such data was lost at some time. */
+  /** Whether data that a sync had reported as durable was ever lost. */
   hasBrokenWord = false;
   /** Bytes of free space; Infinity unless the disk is full. */
   room = Number.POSITIVE_INFINITY;
   /** How many more calls of the present process get a file descriptor. */
   descriptors = Number.POSITIVE_INFINITY;
-  /** Whether its files have `writeNow`, as real ones do. Without that, a kill loses the latest outcomes of a replica. */
+  /** Whether the files have `writeNow`, as real ones do. Without it, a kill loses a replica's latest outcomes. */
   writesAtOnce = false;
-  /** Open files. */
+  /** The number of open files. */
   openFiles = 0;
-  /** Counts calls of all processes. */
+  /** The number of calls of the disk so far, by all processes. */
   calls = 0;
-  /** The owner of the lock. */
+  /** The process that holds the directory's lock. */
   owner: Process | undefined;
   #durableNames = new Map<string, Inode>();
   #pendingNames: PendingName[] = [];
   #serial = 0;
-  /** Counts power failures. */
+  /** The number of power failures so far. */
   #epoch = 0;
 
-  /** The site of its faults. */
+  /** The site at which this disk's faults are recorded. */
   readonly site: Site;
 
   constructor(readonly options: VolumeOptions) {
@@ -74,7 +77,7 @@ export class Volume {
     return this.options.sectorBytes ?? SECTOR;
   }
 
-  /** Whether it has lost durable data, or may after a power failure. */
+  /** Whether the disk has lost durable data, or may lose some at a power failure. */
   get isDamaged(): boolean {
     return this.isUnreliable || this.hasScatteredRot;
   }
@@ -89,7 +92,7 @@ export class Volume {
     return inode !== undefined && !inode.damaged && inode.rots.length === 0;
   }
 
-  /** Whether its damage may be of any kind: the node on it must not count. */
+  /** Whether the disk may have damage of any kind, so that its node must not count as a copy of the data. */
   get isUnreliable(): boolean {
     return this.brokeWord || this.owes || [...this.#inodes()].some(({ damaged }) => damaged);
   }
@@ -118,12 +121,12 @@ export class Volume {
     return found.filter(({ index }) => index > 0).sort((a, b) => b.index - a.index);
   }
 
-  /** The number of files with such a name. */
+  /** The number of files whose names match a pattern. */
   count(pattern: RegExp): number {
     return [...this.names.keys()].filter((name) => pattern.test(name)).length;
   }
 
-  /** Bytes in files with such a name. */
+  /** The total size of the files whose names match a pattern. */
   bytesOf(pattern: RegExp): number {
     const files = [...this.names].filter(([name]) => pattern.test(name));
     return files.reduce((sum, [, { cached }]) => sum + cached.length, 0);
@@ -142,7 +145,7 @@ export class Volume {
     this.#pendingNames.push(noted);
   }
 
-  /** The newest change of a name. */
+  /** The serial number of the newest change of a file's name. */
   get nameSerial(): number {
     return this.#serial;
   }
@@ -173,8 +176,8 @@ export class Volume {
   }
 
   /**
-   * Power fails: a random part of the unsynced data survives.
-   * @param outage its number
+   * Simulates a power failure: a random part of the unsynced data survives.
+   * @param outage the number of the power failure
    */
   powerLoss(outage: number, { faults, random }: Pick<VolumeOptions, "faults" | "random"> = this.options): void {
     const { sectorBytes } = this;
@@ -202,22 +205,19 @@ export class Volume {
       if (inode.powerLoss({ random, faults, site, sectorBytes })) this.#breakWord();
   }
 
-  /** The process ends, but the machine keeps running. */
+  /** Finishes the writes in progress when the process ends, but the machine keeps running. */
   kill(): void {
     for (const inode of this.#inodes()) inode.kill();
   }
 
-  /**
-   * Data at rest is damaged, if there is enough of it.
-   * @returns whether there was
-   */
+  /** Damages data at rest, if there is enough of it. Returns whether it did. */
   rot(): boolean {
     const drawn = this.drawRot();
     drawn?.inode.rot(drawn.rot);
     return drawn !== undefined;
   }
 
-  /** Draws a file and rot for it, and changes nothing. Undefined if there is too little data. */
+  /** Draws a file and bit rot for it, and changes nothing. Undefined if there is too little data. */
   drawRot(): { readonly name: string; readonly inode: Inode; readonly rot: Rot } | undefined {
     const { random } = this.options;
     const large = [...this.#durableNames].filter(([, { durable }]) => durable.length >= MIN_FILE);

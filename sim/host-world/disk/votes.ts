@@ -20,7 +20,7 @@ export class Votes {
 
   constructor(private readonly id: number) {}
 
-  /** The node has received a message. */
+  /** Notes a message that the node has received, in case it asks for a vote. */
   heard(message: Uint8Array): void {
     const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
     if (view.getUint8(Header.kind) !== MessageKind.VOTE_REQUEST) return;
@@ -31,10 +31,7 @@ export class Votes {
     if (this.#asked.size > MAX_TERMS) this.#asked.delete(Math.min(...this.#asked.keys()));
   }
 
-  /**
-   * A process starts with this vote.
-   * @returns what is wrong with it
-   */
+  /** Checks the vote with which a process starts. Returns what is wrong with it, if anything. */
   found(state: HardState): string | undefined {
     this.#waiting = [];
     this.#newest = state;
@@ -42,7 +39,7 @@ export class Votes {
   }
 
   /**
-   * A vote is written.
+   * Checks a vote that is being written.
    * @param starts whether the process has not started taking part yet.
    * @returns what is wrong with it
    */
@@ -57,10 +54,7 @@ export class Votes {
     return `votes for ${vote} in term ${term}, who has not asked it`;
   }
 
-  /**
-   * Writes up to this one are durable.
-   * @returns what is wrong with them
-   */
+  /** Checks the votes up to this sequence number, which are now durable. Returns what is wrong, if anything. */
   durable(sequence: number): string | undefined {
     let problem: string | undefined;
     while (this.#waiting[0] !== undefined && this.#waiting[0].sequence <= sequence) {

@@ -19,7 +19,7 @@ export interface GroupSettings extends NodeSettings {
 export interface GroupContext extends World {
   readonly settings: GroupSettings;
   readonly module: CoreModule;
-  /** By the number of the group. */
+  /** The record of each group, by the group's number. */
   readonly records: readonly GroupRecord[];
 }
 
@@ -27,7 +27,7 @@ export interface GroupContext extends World {
 export interface HostOnDisk {
   readonly id: number;
   readonly volume: Volume;
-  /** Undefined unless its process has added all groups. */
+  /** The host's GroupHost; undefined unless its process has added all groups. */
   readonly running: GroupHost<EntryPosition> | undefined;
 }
 

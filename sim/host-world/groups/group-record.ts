@@ -9,15 +9,15 @@ import type { EntryPosition, StateMachine } from "../../../host/traits/machine.j
 import { AppliedLog, type Violate } from "../nodes/applied-log.js";
 
 interface Promises {
-  /** The highest term in which it has voted or acknowledged. */
+  /** The highest term in which the node has voted or acknowledged entries. */
   term: number;
-  /** The candidate that it has voted for, by term. */
+  /** The candidate that the node has voted for, by term. */
   readonly votes: Map<number, number>;
-  /** The highest index that it has acknowledged, by term. */
+  /** The highest index that the node has acknowledged, by term. */
   readonly acknowledged: Map<number, number>;
 }
 
-/** Its state is the indexes of its commands, so a lost command shows. */
+/** A state machine whose state is the indexes of its commands, so that a lost command shows. */
 export class IndexMachine implements StateMachine<EntryPosition> {
   indexes: number[] = [];
 
@@ -53,14 +53,14 @@ export class GroupRecord {
     this.applications = new AppliedLog(this.#violate);
   }
 
-  /** @param term the term of the node that has responded */
+  /** Records the response to a client's command. `term` is that of the node that has responded. */
   responded(position: EntryPosition, command: Uint8Array, term: number): void {
     this.applications.acknowledged(position.index, command);
     this.answered.push(position.index);
     if (term === position.term) this.#committed.set(term, Math.max(position.index, this.#committed.get(term) ?? 0));
   }
 
-  /** @returns whether that is news */
+  /** Checks that a term has only one leader. Returns whether its leader was not known before. */
   leads(id: number, term: number): boolean {
     const known = this.#leaders.get(term);
     if (known !== undefined && known !== id)
@@ -69,7 +69,7 @@ export class GroupRecord {
     return known === undefined;
   }
 
-  /** A node sends a message of Raft. */
+  /** Records the promises in a Raft message that a node sends. */
   sent(id: number, to: number, message: Uint8Array): void {
     const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
     const kind = view.getUint8(Header.kind);
@@ -90,12 +90,12 @@ export class GroupRecord {
     promises.term = Math.max(promises.term, term);
   }
 
-  /** A recovery has released a node from its promises. */
+  /** Forgets a node's promises, because a recovery has released it from them. */
   emptied(id: number): void {
     this.#promises.delete(id);
   }
 
-  /** A node has begun to take part. */
+  /** Checks that a node which has begun to take part still keeps its promises. */
   started({ id, lastIndex, term }: NodeStatus): void {
     const promises = this.#promisesOf(id);
     if (term < promises.term) this.#violate("votes", `the term of node ${id} fell from ${promises.term} to ${term}`);

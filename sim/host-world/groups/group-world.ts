@@ -18,11 +18,11 @@ import { GroupOperator, type OperatedWorld } from "./operator.js";
 import { RotBurst, rottenFiles } from "./rot.js";
 
 const MICROSECONDS = 1000;
-/** A client proposes up to so many commands at once, of up to so many bytes, and waits so many ms for them. */
+/** The most commands that a client proposes at once. */
 const MAX_COMMANDS = 4;
 const MAX_COMMAND_BYTES = 120;
 const PATIENCE_MS = 1000;
-/** After the faults, all groups must work within so many ms, and all rot must be found within so many more. */
+/** The ms after the faults within which all groups must work. */
 const RECOVERY_MS = 60_000;
 const SCRUBBING_MS = 120_000;
 
@@ -135,12 +135,12 @@ export class GroupWorld extends World implements OperatedWorld {
     action?.catch(() => undefined);
   }
 
-  /** The last group is drawn least often. */
+  /** Draws a group's number. Low numbers are likelier, so that some groups are busy and some are idle. */
   #drawGroup(): number {
     return this.random.below(1 + this.random.below(this.records.length));
   }
 
-  /** Of several, the one with the latest term. */
+  /** The node that believes it leads a group; of several, the one with the latest term. */
   leaderOf(group: number): RaftNode<EntryPosition> | undefined {
     const nodes = this.hosts.flatMap((host) => host.node(group) ?? []);
     return nodes.filter(({ isLeader }) => isLeader).sort((a, b) => b.term - a.term)[0];
@@ -177,7 +177,7 @@ export class GroupWorld extends World implements OperatedWorld {
     while (this.isRunning && !(await this.#write(record))) await this.sleep(this.settings.capacity.heartbeat);
   }
 
-  /** @returns whether the command was acknowledged */
+  /** Proposes a command to a group. Resolves with whether it was acknowledged. */
   async #write(record: GroupRecord): Promise<boolean> {
     const nodes = this.hosts.map((host) => host.node(record.group));
     // A request wakes a quiescent follower whose leader is gone.

@@ -34,8 +34,8 @@ interface Process {
 }
 
 /**
- * What a host's program does with a group at its start. It adds an "outdated" one, which a recovery has left out, but clients do not ask that.
- * It deletes a "removed" one.
+ * What a host's program does with a group at its start. It adds an "outdated" group, which a recovery has left out, but
+ * clients do not ask that node. It deletes a "removed" one.
  */
 type Placement = "member" | "recovering" | "outdated" | "removed" | "joined";
 
@@ -45,7 +45,7 @@ class GroupVolume extends Volume {
   }
 }
 
-/** Shows each group's record the messages of its node. */
+/** A transport that shows each group's record the messages that its node sends. */
 class RecordingTransport extends SimTransport {
   constructor(
     private readonly world: GroupContext,
@@ -64,7 +64,7 @@ class RecordingTransport extends SimTransport {
 export class SimulatedGroupHost extends Supervisor<GroupContext> implements ChaosTarget, HostOnDisk {
   readonly state = "member";
   readonly volume: Volume;
-  /** Whether its disk was damaged since it was last known to be whole. */
+  /** Whether the host's disk was damaged since it was last known to be whole. */
   mayBeDamaged = false;
   #process: Process | undefined;
   readonly #placements = new Map<number, Placement>();
@@ -82,7 +82,7 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
     return this.#process?.isUp === true && this.#process.incarnation.alive ? this.#process.host : undefined;
   }
 
-  /** Chaos and diagrams see the node of group 0. */
+  /** The node of group 0, while it is up. Chaos and diagrams see only that node. */
   get up(): { readonly node: RaftNode<EntryPosition> } | undefined {
     const node = this.running?.node(0);
     return node && { node };

@@ -6,19 +6,19 @@ import type { EntryPosition } from "../../../host/traits/machine.js";
 import type { GroupContext } from "./context.js";
 import type { SimulatedGroupHost } from "./host.js";
 
-/** ms between two checks, and for one change of the members. */
+/** The ms between two of the operator's checks of a change in progress. */
 const POLL_MS = 50;
 const CHANGE_MS = 2000;
 /** ms for which the old members of a recovered group run on, at most. */
 const MAX_RETURN_MS = 4000;
-/** ms after which none of their messages is in flight any more. */
+/** The ms after which no message of a recovered group's old members is in flight any more. */
 const DRAIN_MS = 6500;
 
 type Node = RaftNode<EntryPosition>;
 
 export interface OperatedWorld extends GroupContext {
   readonly hosts: readonly SimulatedGroupHost[];
-  /** Whether no disk is in doubt. */
+  /** Whether all disks are known to be undamaged. */
   isWhole(): boolean;
   leaderOf(group: number): Node | undefined;
 }
@@ -41,7 +41,7 @@ export class GroupOperator {
     });
   }
 
-  /** The survivor is a leader with its whole log committed and on disk, so all promises to the clients still hold. */
+  /** Recovers a group from its leader, when that has its whole log committed and on disk, so no promise is lost. */
   recover(group: number): void {
     const { world } = this;
     this.#work("disaster", `the recovery of group ${group}`, async () => {

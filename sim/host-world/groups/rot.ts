@@ -21,11 +21,11 @@ import { type GroupContext, type HostOnDisk, snapshotDirectory } from "./context
 
 const HEADS = `${DIRECTORY}/${HEADS_NAME}`;
 const JOURNAL = `${DIRECTORY}/${JOURNAL_NAME}`;
-/** One in so many rots of a minority takes all copies of some rows of the table of heads as well. */
+/** One in this many cases of rot on a minority also destroys all copies of some rows of the table of heads. */
 const WITH_TABLES = 4;
-/** Rots that are drawn for one host in one burst, at most. */
+/** The most cases of bit rot that are drawn for one host in one burst. */
 const MAX_DRAWS = 4;
-/** One in so many bursts aims at the ends of the logs, and takes up to so many sectors of each. */
+/** One in this many bursts of bit rot aims at the ends of the logs. */
 const AT_ENDS = 2;
 const MAX_END_SECTORS = 3;
 
@@ -48,7 +48,7 @@ interface StoredRecord {
   readonly entries: readonly StoredEntry[];
 }
 
-/** Rot without regard to other copies. */
+/** Applies bit rot to a disk, without regard to copies on other hosts. Returns whether it did. */
 export function rotAnywhere(volume: Volume): boolean {
   const { random } = volume.options;
   const drawn = random.oneIn(2 * AT_ENDS) ? drawEnd(volume) : volume.drawRot();
@@ -70,7 +70,7 @@ export function rotAnywhere(volume: Volume): boolean {
   return true;
 }
 
-/** Rot on several hosts at one moment, at which all of them run and are whole. */
+/** Bit rot on several hosts at one moment, at which all of them run and are undamaged. */
 export class RotBurst {
   /** The entries that each host has lost, as "group/index". */
   readonly #lost = new Map<HostOnDisk, Set<string>>();
@@ -86,7 +86,7 @@ export class RotBurst {
     this.aimsAtEnds = world.random.oneIn(AT_ENDS);
   }
 
-  /** @returns what it did; undefined if nothing */
+  /** Applies bit rot to one host. Returns a description of it; undefined if nothing was damaged. */
   hit(host: HostOnDisk): string | undefined {
     const { volume } = host;
     const draws = 1 + this.world.random.below(MAX_DRAWS);
@@ -163,7 +163,7 @@ function newestSnapshot(volume: Volume, group: number): { readonly name: string;
   return found.reduce((a, b) => (b.index > a.index ? b : a), { name: "", index: 0 });
 }
 
-/** Zeros or garbage in the last sectors of the last segment that has records. */
+/** Draws zeros or garbage for the last sectors of the last segment that has records. */
 function drawEnd(volume: Volume): Drawn {
   const { random } = volume.options;
   const segments = [...volume.names].filter(([name, inode]) => isSegment(name) && recordsOf(inode).length > 0);
@@ -187,7 +187,7 @@ function reachesEnd(volume: Volume, { name, rot }: NonNullable<Drawn>): boolean 
   return isSegment(name) && !hasConfirmedRecord(volume, name, ({ from }) => from >= rot.at + rot.bytes.length);
 }
 
-/** Whether the table confirms a record in a later segment, or such a record in this one. */
+/** Whether the table of heads confirms a record in a later segment, or one in this segment that `counts` accepts. */
 function hasConfirmedRecord(volume: Volume, name: string, counts: (record: StoredRecord) => boolean): boolean {
   const journal = volume.names.get(JOURNAL);
   const isDurable = journal !== undefined && (volume.isIntact(JOURNAL) || journal.rots.length > 0);
@@ -201,7 +201,7 @@ function hasConfirmedRecord(volume: Volume, name: string, counts: (record: Store
   );
 }
 
-/** A flipped bit in an entry takes only that entry, if its envelope has a record of its own. Any other rot may take whole records. */
+/** The entries that rot destroys: just one for a flipped bit in an envelope with its own record, else whole records. */
 function lostEntries(inode: Inode, { at, bytes }: Rot): StoredEntry[] {
   const isHit = ({ from, to }: StoredEntry | StoredRecord) => from < at + bytes.length && to > at;
   return recordsOf(inode)

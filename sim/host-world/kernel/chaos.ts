@@ -9,23 +9,22 @@ import { Rng } from "./rng.js";
 import type { Injection } from "./script.js";
 
 const MICROSECONDS = 1000;
-/** Longest pause of a process, partition and shortage of disk space or descriptors, in microseconds. */
+/** The longest pause of a process, in microseconds. */
 const MAX_PAUSE = 1_500_000;
 const MAX_PARTITION = 3_000_000;
 const MAX_SHORTAGE = 3_000_000;
-/** How long new leaders are hardly heard, in microseconds: long enough for several elections. */
+/** The shortest time for which new leaders are hardly heard, in microseconds. */
 const MIN_UNHEARD = 500_000;
 const MAX_UNHEARD = 4_000_000;
-/** Bytes that still fit on a full disk, at most. */
+/** The most bytes that still fit on a full disk. */
 const LAST_ROOM = 600;
-/** Calls that still get a descriptor, at most. So a shortage may begin within an operation. */
+/** The most calls that still get a file descriptor in a shortage. So a shortage may begin within an operation. */
 const LAST_DESCRIPTORS = 8;
-/** A process that should end between two disk calls ends after this many at most; and the same limit for calls made
- * while a long write is unsynced. */
+/** A process that is to end between two disk calls ends after at most this many. */
 const MAX_CALLS = 40;
 const MAX_TEARABLE_CALLS = 3;
 
-/** The faults of one node. */
+/** The faults of chaos that hit a single node. */
 const OF_A_NODE: readonly ChaosFault[] = [
   "power",
   "kill",
@@ -44,7 +43,7 @@ export type Ending = "power" | "kill";
 /** A machine that faults can hit. */
 export interface ChaosTarget {
   readonly id: number;
-  /** Only a "member" is hit. */
+  /** The machine's state. Faults hit it only while that is "member". */
   readonly state: string;
   readonly volume: {
     readonly calls: number;
@@ -68,28 +67,25 @@ export interface ChaosTarget {
   pause(until: number): void;
 }
 
-/** The actions of an operator that chaos asks for. */
+/** The operator's actions that the injection of faults can ask for. */
 export interface ChaosOperator {
   snapshot(host: ChaosTarget): void;
   transfer(): void;
-  /** Changes the members. */
+  /** Replaces a member, or changes the members in another way. */
   replaceAny(): void;
-  /**
-   * A majority is lost for good.
-   * @param outage its number
-   */
+  /** Loses a majority for good, and recovers the cluster. `outage` is the number of that power failure. */
   meetDisaster(outage: number): Promise<void>;
-  /** Left out in a world without names, or without a time of day that matters. */
+  /** Lets a host name lead to a member of another cluster. Left out in a world without names. */
   misroute?(): void;
   stepClock?(host: ChaosTarget): void;
-  /** Left out in a world whose members keep no record. */
+  /** Makes a member lose its log. Left out in a world whose members keep no record of themselves. */
   loseLog?(): void;
   emptyVolume?(): void;
   mixUp?(): void;
   editList?(): void;
-  /** Left out in a world whose addresses are fixed. */
+  /** Restarts members at new addresses. Left out in a world whose addresses are fixed. */
   move?(): void;
-  /** Left out in a world whose program is fixed. */
+  /** Deploys another program. Left out in a world whose program is fixed. */
   deploy?(): void;
   split?(): void;
   skip?(): void;
@@ -117,11 +113,11 @@ export interface ChaosWorld {
 }
 
 export class Chaos {
-  /** Decides who hears a new leader; undefined while all do. */
+  /** Draws who hears a new leader; undefined while all members do. */
   #hearing: Rng | undefined;
   #lastLeader = 0;
 
-  /** @param interval average ms between two faults */
+  /** `interval` is the average time between two faults, in ms. */
   constructor(
     private readonly world: ChaosWorld,
     private readonly interval: number,
@@ -138,8 +134,9 @@ export class Chaos {
   }
 
   /**
-   * A node was elected. While leaders are hardly heard, at most one other member gets its messages, often the leader
-   * before it. So an entry may be on few members when others elect the next leader, which may or may not have it.
+   * Handles the election of a node. While leaders are hardly heard, at most one other member gets its messages, often
+   * the leader before it. So an entry may be on few members when others elect the next leader, which may or may not
+   * have it.
    */
   elected(id: number): void {
     const { faults, hosts, network } = this.world;
@@ -158,7 +155,7 @@ export class Chaos {
     }
   }
 
-  /** Injects what chance has chosen; does nothing if all faults are planned. */
+  /** Injects a random fault; does nothing if all faults are planned. */
   #draw(): void {
     const { faults, hosts, random } = this.world;
     const fault = faults.script?.plan === undefined ? faults.drawChaos() : undefined;

@@ -25,12 +25,12 @@ export interface SimEvent {
   readonly label: EventLabel;
   /** The node concerned, 0 for none. */
   readonly node: number;
-  /** Undefined once it was cancelled. */
+  /** The event's action; undefined once the event was cancelled. */
   task: (() => void) | undefined;
 }
 
 export class EventQueue {
-  /** The time, in microseconds. */
+  /** The virtual time, in microseconds. */
   now = 0;
   readonly #heap: SimEvent[] = [];
   #order = 0;

@@ -1,12 +1,12 @@
 /** The kinds of faults in the host world, grouped by what they affect. faults.ts has their rates. */
 
-/** Faults by what they affect. The code that injects each one describes it. */
+/** The faults of a disk. */
 export const DISK_FAULTS = [
   /** Unsynced writes are lost when power fails. */
   "lost",
   /** Only some 512-byte sectors of an unsynced write survive; others are missing or zero. */
   "torn-sector",
-  /** The same with pages of 4096 bytes. */
+  /** Only some 4096-byte pages of an unsynced write survive; others are missing or zero. */
   "torn-page",
   /** Unsynced writes reach the disk in any order, later ones without earlier ones. */
   "reorder",
@@ -18,7 +18,7 @@ export const DISK_FAULTS = [
   "fsync-fail",
   /** A bit flips at rest, or a sector turns to zeros or garbage, or becomes unreadable: anywhere, on a minority of the voters. */
   "bit-rot",
-  /** The same on any number of nodes, while one copy of everything remains. */
+  /** Bit rot on any number of nodes, while one copy of everything remains. */
   "scattered-rot",
   /** A write lands at the wrong offset in its file, or in another file. */
   "misdirect",
@@ -41,7 +41,7 @@ export const PROCESS_FAULTS = [
   /** A process is suspended. */
   "pause",
 ] as const;
-/** `unheard`: for a while, hardly any member hears a new leader. */
+/** The faults of the network. With `unheard`, hardly any member hears a new leader for a while. */
 export const NETWORK_FAULTS = ["drop", "duplicate", "delay", "partition", "unheard"] as const;
 /**
  * The operators' actions. `disaster`: a majority is lost for good, and the operator recovers a cluster from a remaining
@@ -68,10 +68,10 @@ export const SERVER_FAULTS = [
   "edited-list",
 ] as const;
 /**
- * `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while.
- * `skip`: a command ends the process of every replica, and the operator skips it.
- * `split`: some replicas compute other values, and a resync mends them.
- * `stall`: the handlers of one durable replica take seconds. `bad-release`: a bundle has a faulty handler, and the operator turns it off.
+ * The remaining faults. `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running
+ * process has no free file descriptor for a while. `skip`: a command ends the process of every replica, and the
+ * operator skips it. `split`: some replicas compute other values, and a resync mends them. `stall`: the handlers of one
+ * durable replica take seconds. `bad-release`: a bundle has a faulty handler, and the operator turns it off.
  * `migration`: replicas get a new version whose migration fails, in its rehearsal or at its activation.
  */
 const OTHER_FAULTS = ["deploy", "emfile", "skip", "split", "stall", "bad-release", "migration"] as const;
@@ -110,7 +110,7 @@ export const CHAOS = [
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 
-/** Whether chaos injects it. */
+/** Whether a fault is injected at a random moment, as opposed to in a call, a message or a power failure. */
 export function isChaos(fault: HostFault): fault is ChaosFault {
   return CHAOS.some((brought) => brought === fault);
 }

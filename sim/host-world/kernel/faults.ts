@@ -9,7 +9,7 @@ import { ALL_FAULTS, CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from 
 import type { Rng } from "./rng.js";
 import type { Script, Site } from "./script.js";
 
-/** How often each comes: out of a million calls, messages or writes; those of CHAOS, among what chaos brings. */
+/** The rate of each fault, per million calls, messages or writes. For the faults in CHAOS, it is a relative weight. */
 export const RATES: Readonly<Record<HostFault, number>> = {
   // Outcomes of unsynced writes, out of a million power failures that find some.
   lost: 900_000,
@@ -70,30 +70,30 @@ const WORDS: FaultWords<HostFault> = {
 };
 
 /**
- * Reads "all", "none", or names with commas between, each perhaps with a factor: "eio:10,power".
+ * Parses a mix of faults: "all", "none", or names with optional factors, as in "eio:10,power".
  * @throws {FaultListError}
  */
 export function parseHostFaults(list: string): HostFaultMix {
   return parseFaultList(list, WORDS);
 }
 
-/** A mix as `parseHostFaults` reads it. */
+/** Formats a mix of faults as `parseHostFaults` reads it. */
 export function formatHostFaults(mix: HostFaultMix): string {
   return formatFaultList(mix, WORDS);
 }
 
 /** Draws faults and counts them. */
 export class Faults {
-  /** Injected so far. */
+  /** How often each fault has been injected so far. */
   readonly counts: Record<HostFault, number>;
-  /** False once they have stopped. */
+  /** Whether faults are still injected; false once they have stopped. */
   on = true;
 
   constructor(
     private readonly mix: HostFaultMix,
     private readonly random: Rng,
     private readonly queue: EventQueue,
-    /** Where faults are noted, or come from; undefined if they are drawn and forgotten. */
+    /** The script that records or replays the faults; undefined if they are drawn and forgotten. */
     readonly script?: Script,
   ) {
     this.counts = Object.fromEntries(ALL_FAULTS.map((fault) => [fault, 0])) as Record<HostFault, number>;
@@ -103,34 +103,31 @@ export class Faults {
     return this.on && this.mix.has(fault);
   }
 
-  /** Whether it happens now, according to its rate. */
+  /** Draws whether a fault happens now, according to its rate. */
   chance(fault: HostFault): boolean {
     const factor = this.mix.get(fault);
     if (!this.on || factor === undefined) return false;
     return this.random.below(MILLION) < RATES[fault] * factor;
   }
 
-  /**
-   * Whether it happens now, drawn or planned.
-   * @param rng the source from which it draws its details
-   */
+  /** Whether a fault happens now: as `drawn`, or as a script plans. `rng` is the source of the fault's details. */
   befalls(fault: HostFault, drawn: boolean, rng: Rng, site: Site): boolean {
     if (!this.has(fault)) return false;
     return this.script === undefined ? drawn : this.script.decide(fault, drawn, rng, site, this.queue.now);
   }
 
-  /** Whether it happens now, drawn or planned. The caller counts it once it has happened. */
+  /** Whether a fault happens now, by chance or by plan. The caller counts it once it has happened. */
   draws(fault: HostFault, rng: Rng, site: Site): boolean {
     return this.befalls(fault, this.chance(fault), rng, site);
   }
 
-  /** @param what describes what it did, where faults are recorded */
+  /** Counts an injected fault. `what` describes its effect, for a script that records faults. */
   count(fault: HostFault, what?: () => string): void {
     this.counts[fault]++;
     if (what !== undefined) this.script?.tell(fault, what());
   }
 
-  /** The next fault of chaos, undefined if this run has none. */
+  /** Draws the next fault to inject at a random moment; undefined if this run has no such faults. */
   drawChaos(): ChaosFault | undefined {
     if (!this.on) return undefined;
     const weights = CHAOS.map((fault) => RATES[fault] * (this.mix.get(fault) ?? 0));

@@ -21,33 +21,33 @@ export interface IncarnationOptions {
   readonly id: number;
   readonly queue: EventQueue;
   readonly random: Rng;
-  /** The rate of its clock. */
+  /** The rate of the process's clock, relative to virtual time. */
   readonly rate: number;
-  /** The error of its machine's time of day at present, in ms; 0 by default. */
+  /** The present error of the machine's time of day, in ms; 0 by default. */
   readonly skew?: () => number;
   /** Longest time between requesting a tick and that tick, in microseconds; that of an idle process by default. */
   readonly tickTime?: number;
-  /** Whether its disk has a long unsynced write. */
+  /** Whether the process's disk has an unsynced write that is long enough to tear. */
   readonly isTearable: () => boolean;
-  /** Called before each of its events. */
+  /** Called before each event of the process. */
   readonly onEvent: (incarnation: Incarnation) => void;
-  /** Ends it, according to the plan. */
+  /** Ends the process, when its planned number of disk calls is over. */
   readonly onEnd: (incarnation: Incarnation) => void;
 }
 
 export class Incarnation implements Process, Runtime {
   readonly id: number;
   alive = true;
-  /** It is suspended until then, in microseconds. */
+  /** The virtual time until which the process is suspended, in microseconds. */
   pausedUntil = 0;
   readonly timers: Timers;
   readonly #options: IncarnationOptions;
-  /** When it began, in microseconds. */
+  /** The virtual time at which the process began, in microseconds. */
   readonly #begun: number;
   #lastTick = 0;
-  /** Disk calls until it ends; Infinity if no end is planned. */
+  /** The number of disk calls until the process ends; Infinity if no end is planned. */
   #callsLeft = Number.POSITIVE_INFINITY;
-  /** Whether only calls made while a long write is unsynced count. */
+  /** Whether `#callsLeft` counts only calls that are made while a long write is unsynced. */
   #countsTearable = false;
 
   constructor(options: IncarnationOptions) {
@@ -73,7 +73,7 @@ export class Incarnation implements Process, Runtime {
     task();
   }
 
-  /** Ends it after this many disk calls; negative: only calls made while a long write is unsynced count. */
+  /** Ends the process after this many disk calls. If negative, only calls during a long unsynced write count. */
   endAfter(calls: number): void {
     this.#callsLeft = Math.abs(calls);
     this.#countsTearable = calls < 0;

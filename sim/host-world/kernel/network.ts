@@ -9,7 +9,7 @@ import type { Incarnation } from "./incarnation.js";
 import type { Rng } from "./rng.js";
 import type { Site } from "./script.js";
 
-/** Duration of a message, in microseconds: at least, usually at most, and at most if it is delayed. */
+/** The shortest time that a message takes, in microseconds. */
 const MIN_TIME = 50;
 const USUAL_TIME = 800;
 const MAX_DELAY = 3_000_000;
@@ -20,7 +20,7 @@ const MICROSECONDS = 1000;
 interface Station {
   readonly incarnation: Incarnation;
   readonly events: TransportEvents;
-  /** The nodes that sent it something. */
+  /** The nodes that have sent this process a message. */
   readonly met: Set<NodeId>;
 }
 
@@ -158,7 +158,7 @@ export class Network {
   }
 }
 
-/** Takes bytes in, four at a time. */
+/** Adds bytes to a digest, four at a time. */
 function digestBytes(digest: Digest, bytes: Uint8Array): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length & ~3;

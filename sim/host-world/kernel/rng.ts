@@ -9,8 +9,7 @@ export class Rng {
   #random: Random;
   #drawn = 0;
 
-  /** @param goesBack false: no number comes twice, because identities are made of them; then the position only moves
-   * forward */
+  /** If `goesBack` is false, the position only moves forward, so no number comes twice, as identities require. */
   constructor(
     private readonly seed: number,
     private readonly goesBack = true,
@@ -18,12 +17,12 @@ export class Rng {
     this.#random = new Random(seed);
   }
 
-  /** Numbers drawn so far. */
+  /** How many numbers have been drawn so far. */
   get drawn(): number {
     return this.#drawn;
   }
 
-  /** Moves to the position after this many numbers. */
+  /** Moves to the position in the sequence after this many numbers. */
   moveTo(drawn: number): void {
     if (drawn < this.#drawn) {
       if (!this.goesBack) return;
@@ -33,7 +32,7 @@ export class Rng {
     while (this.#drawn < drawn) this.next();
   }
 
-  /** Like those of `Random`. */
+  /** Draws the next number, like `Random.next`, and counts it. */
   next(): number {
     this.#drawn++;
     return this.#random.next();

@@ -17,30 +17,27 @@ export interface Site {
   readonly node: number;
   /** The receiver of a message from that node. */
   readonly to?: number;
-  /** The power failure (its number, see Injection.nth) that decides about unsynced data. */
+  /** The number of the power failure (see Injection.nth) that decides about unsynced data. */
   readonly outage?: number;
 }
 
 /** A fault that was injected. */
 export interface Injection extends Site {
   readonly fault: HostFault;
-  /** When, in microseconds of virtual time. */
+  /** When the fault happened, in microseconds of virtual time. */
   readonly at: number;
-  /**
-   * The number of this chance for its kind at its site, from 0 on; for chaos, the number among all its faults, from 1
-   * on.
-   */
+  /** Which chance for its kind at its site the fault took, from 0 on. For chaos: its number among all, from 1 on. */
   readonly nth: number;
-  /** Numbers that had been drawn from its rng before. */
+  /** How many numbers had been drawn from the fault's source of randomness before it. */
   readonly draw: number;
-  /** For people. */
+  /** A description of the fault's effect, for people. */
   readonly what?: string;
 }
 
 /** When faults stop: after this many events and this much time. */
 export interface End {
   readonly steps: number;
-  /** Microseconds of virtual time. */
+  /** The virtual time at which faults stop, in microseconds. */
   readonly at: number;
 }
 
@@ -61,7 +58,7 @@ export class Script {
   #brought = 0;
   readonly #chances = new Map<string, number>();
 
-  /** @param plan undefined: faults are drawn and recorded */
+  /** With a `plan`, its faults are injected. Without one, faults are drawn and recorded. */
   constructor(readonly plan?: Plan) {
     const all = plan?.injections ?? [];
     this.#chaos = all.filter(({ fault }) => isChaos(fault)).sort((a, b) => a.at - b.at || a.nth - b.nth);
@@ -84,15 +81,12 @@ export class Script {
     return true;
   }
 
-  /** The next fault of chaos; undefined if no more are planned. */
+  /** Takes the next planned fault that comes at a certain time; undefined if there are no more. */
   takeChaos(): Injection | undefined {
     return this.#chaos[this.#nextChaos++];
   }
 
-  /**
-   * Chaos injects a fault.
-   * @returns its record, planned or not
-   */
+  /** Records a fault that is injected at a certain time, planned or not, and returns the record. */
   bring(fault: HostFault, node: number, rng: Rng, now: number, planned: Injection | undefined): Injection {
     if (planned !== undefined) rng.moveTo(planned.draw);
     const nth = planned?.nth ?? ++this.#brought;
@@ -101,7 +95,7 @@ export class Script {
     return noted;
   }
 
-  /** Describes what the newest one did. */
+  /** Adds a description to the newest injected fault, if that is of this kind. */
   tell(fault: HostFault, what: string): void {
     const last = this.taken.at(-1);
     if (last?.fault === fault && last.what === undefined) this.taken[this.taken.length - 1] = { ...last, what };

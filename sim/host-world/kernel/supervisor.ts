@@ -40,7 +40,7 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
     if (this.incarnation !== undefined) this.incarnation.pausedUntil = until;
   }
 
-  /** Faults stop: a planned end of the process is cancelled, the disk has room, and descriptors are free. */
+  /** Stops this machine's faults: cancels a planned end of the process, and frees disk space and descriptors. */
   spare(): void {
     this.incarnation?.endAfter(Number.POSITIVE_INFINITY);
     this.volume.room = Number.POSITIVE_INFINITY;
@@ -69,7 +69,7 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
     queue.at(queue.now + this.drawRestartTime(), EventLabel.SUPERVISOR, this.id, () => this.boot());
   }
 
-  /** The process is dead, and its disk is still as it was. */
+  /** Called when the process is dead, and its disk is still as it was. */
   protected exited?(ending: Ending): void;
 
   protected interruptDisk(ending: Ending, outage: number): void {
@@ -77,7 +77,7 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
     else this.volume.kill();
   }
 
-  /** In microseconds. */
+  /** Draws the time until the process is started again, in microseconds. */
   protected drawRestartTime(): number {
     return this.world.random.below(RESTART_TIME);
   }

@@ -13,9 +13,9 @@ import { Rng } from "./rng.js";
 import type { Script } from "./script.js";
 
 const MICROSECONDS = 1000;
-/** Number of events in a report. */
+/** The number of last events that a violation's report lists. */
 const RECENT_EVENTS = 30;
-/** Disk calls within one event that indicate an endless loop. */
+/** More disk calls than this within one event indicate an endless loop. */
 const MAX_DISK_CALLS = 200_000;
 
 export interface WorldSettings {
@@ -25,7 +25,7 @@ export interface WorldSettings {
   readonly chaos: number;
 }
 
-/** A rule was broken. */
+/** The report of a rule that a run of the host world has broken. */
 export interface HostViolation {
   readonly rule: string;
   readonly detail: string;
@@ -41,9 +41,9 @@ export type Within<T> =
 
 /** The totals of a run. */
 export interface WorldTotals {
-  /** Highest index applied. */
+  /** The highest log index that was applied. */
   readonly commits: number;
-  /** Client operations, and how many of them were answered. */
+  /** The number of operations that clients have begun. */
   readonly operations: number;
   readonly answered: number;
 }
@@ -58,17 +58,17 @@ export abstract class World implements ChaosWorld {
   abstract readonly hosts: readonly ChaosTarget[];
   abstract readonly operator: ChaosOperator;
   violation: HostViolation | undefined;
-  /** Events so far. */
+  /** The number of events so far. */
   steps = 0;
-  /** Number of elected leaders. */
+  /** The number of leaders that were elected. */
   elections = 0;
   /** Whether clients send new requests. */
   isServing = true;
-  /** Whether they wait without a time limit. */
+  /** Whether clients wait for responses without a time limit. */
   isPatient = false;
   /** Whether the run continues. */
   isRunning = true;
-  /** Called before and after each event. */
+  /** Called before each event. */
   beforeStep: (event: SimEvent) => void = () => undefined;
   afterStep: () => void = () => undefined;
   protected readonly chaos: Chaos;
@@ -100,7 +100,7 @@ export abstract class World implements ChaosWorld {
 
   abstract mayDamage(host: ChaosTarget): boolean;
 
-  /** A world that does not know which copies remain has no such rot. */
+  /** Damages a file of which copies remain. By default it does nothing, as a world must know those copies. */
   scatterRot(_host: ChaosTarget): string | undefined {
     return undefined;
   }
@@ -135,7 +135,7 @@ export abstract class World implements ChaosWorld {
     return this.violation === undefined;
   }
 
-  /** Faults stop, the network heals, and clients send no new requests. */
+  /** Stops the faults, heals the network, and has clients send no new requests. */
   calm(): void {
     this.faults.on = false;
     this.isPatient = true;
@@ -163,7 +163,7 @@ export abstract class World implements ChaosWorld {
     return true;
   }
 
-  /** A rule is broken; the first one is the result of the run. */
+  /** Reports a broken rule. The first one is the result of the run. */
   violate(rule: string, detail: string): void {
     this.violation ??= { rule, detail, events: this.recentEvents() };
   }
@@ -173,7 +173,7 @@ export abstract class World implements ChaosWorld {
     work.catch((error: unknown) => this.violate("client", error instanceof Error ? `${error.stack}` : `${error}`));
   }
 
-  /** A rare path was reached. */
+  /** Counts that a rare path was reached. */
   probe(name: string): void {
     this.probes.set(name, (this.probes.get(name) ?? 0) + 1);
   }
@@ -210,7 +210,7 @@ export abstract class World implements ChaosWorld {
     });
   }
 
-  /** The context of a violation, oldest first. */
+  /** The last events, oldest first, as the context of a violation. */
   protected recentEvents(): readonly string[] {
     return this.#recent.map(describeEvent);
   }

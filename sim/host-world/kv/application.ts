@@ -88,7 +88,7 @@ export class KvApplication implements Application, KvContext {
     return found;
   }
 
-  /** The initial data of a generation counts as written before all its requests. */
+  /** Checks that a generation's history is linearizable. Its initial data counts as written before all requests. */
   #checkHistory(generation: Generation): void {
     const { history, log } = this.#of(generation);
     const before = this.keys.flatMap((key): Operation[] => {

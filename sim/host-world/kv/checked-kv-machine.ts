@@ -35,7 +35,7 @@ export class KvAppliedLog extends AppliedLog {
     }
   }
 
-  /** A key has this value from an index on, the newest that any node has applied. */
+  /** Records that a key has this value from an index on, unless a node has already applied a later one. */
   becomes(key: string, value: string | null, index: number): void {
     const known = this.#values.get(key) ?? [];
     if (known.length === 0) this.#values.set(key, known);
@@ -52,7 +52,7 @@ export type HostMachine = Pick<KvMachine, "apply" | "digest" | "get" | "restore"
   Partial<AppliesInSteps<KvResult> & Pick<MakesRoom, "isLarge" | "vacate">>;
 
 export class CheckedKvMachine extends CheckedMachine<KvResult> {
-  /** Whether it has given up its state for a snapshot. */
+  /** Whether the machine has given up its state to make room for a snapshot. */
   isVacant = false;
   /** The last known value of each key. */
   readonly #looked = new Map<string, KvEntry | undefined>();
@@ -85,7 +85,7 @@ export class CheckedKvMachine extends CheckedMachine<KvResult> {
   }
 }
 
-/** For a machine that says that it is large: the node has it give up its state before it loads a snapshot from the leader. */
+/** A checked machine that says it is large, so its node has it give up its state before loading a leader's snapshot. */
 export class LargeCheckedKvMachine extends CheckedKvMachine implements MakesRoom {
   readonly isLarge = true;
 

@@ -18,13 +18,13 @@ import type { KvContext } from "./context.js";
 import { readLocally } from "./local-reads.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
-/** ms that a client waits for one response, at most, and between two attempts. */
+/** The longest time that a client waits for one response, in ms. */
 const TIMEOUT_MS = 2500;
 const BACKOFF = 120;
-/** One attempt in this many is abandoned soon: what it asked for may still happen. */
+/** A client abandons one attempt in this many early. Its request may still take effect. */
 const HASTE = 5;
 const MAX_HASTE = 50;
-/** Attempts before a client gives up. */
+/** The number of attempts before a client gives up. */
 const ATTEMPTS = 12;
 /** One request in this many repeats one of the newest answered commands in the client's session. */
 const REPEATS = 12;
@@ -72,8 +72,10 @@ export class Client {
     }
   }
 
-  /** The cluster was replaced by another one. As the manual says, the client no longer uses its old session, and
-   * abandons its pending request. It may repeat only commands that the new cluster contains. */
+  /**
+   * Tells the client that a recovered cluster has replaced its own. As the manual says, the client no longer uses its
+   * old session, and abandons its pending request. It may repeat only commands that the new cluster contains.
+   */
   meets({ beginning }: Generation): void {
     this.#session.recovered(beginning.kept);
   }
@@ -83,7 +85,7 @@ export class Client {
     return this.#read(key, "index", Number.POSITIVE_INFINITY);
   }
 
-  /** Writes something. */
+  /** Writes a new value to the first key, so that the log gets another entry. */
   async touch(): Promise<void> {
     const key = this.kv.keys[0] ?? "";
     const value = `${this.id}.${++this.#values}`;
@@ -154,7 +156,7 @@ export class Client {
     return null;
   }
 
-  /** Proposes a command in one of the ways. */
+  /** Proposes a command in the given manner: in the session, under an idempotency key, or without either. */
   async #once(command: Uint8Array, manner: Manner): Promise<Outcome<KvStoreResult>> {
     if (manner === "plain") {
       const outcome = await this.#propose(command, false, ATTEMPTS);

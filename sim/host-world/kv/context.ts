@@ -7,11 +7,11 @@ import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import type { CheckedKvMachine, KvAppliedLog } from "./checked-kv-machine.js";
 import type { KvSettings } from "./settings.js";
 
-/** The application's parts of a process. */
+/** The key-value application's parts of a process. */
 export interface KvProcess {
   readonly node: RaftNode<KvResult>;
   readonly machine: CheckedKvMachine;
-  /** The highest index of its state that a client has seen. */
+  /** The highest index of this process's state that a client has seen. */
   seen: number;
 }
 
@@ -26,8 +26,8 @@ export interface KvContext {
   readonly world: NodeContext;
   readonly settings: KvSettings;
   readonly keys: readonly string[];
-  /** The records of the generation that clients know. */
+  /** The records of the cluster generation that clients know. */
   readonly current: KvGeneration;
-  /** Undefined while the host is down. */
+  /** The application's parts of a host's process; undefined while the host is down. */
   processAt(host: Pick<SimulatedHost, "up"> | undefined): KvProcess | undefined;
 }

@@ -10,7 +10,7 @@ import { textOf } from "./values.js";
 /** The reported age may be too low by this many ms, because clocks count whole ones. */
 const ROUNDING = 2;
 
-/** Reads a key, and checks the result. */
+/** Reads a key from one node's own state, and checks the result. */
 export function readLocally(kv: KvContext, host: SimulatedHost, key: string): void {
   const { world } = kv;
   const up = kv.processAt(host);
@@ -32,8 +32,8 @@ export function readLocally(kv: KvContext, host: SimulatedHost, key: string): vo
 }
 
 /**
- * The reported age is never below the time for which the node has really heard from nobody, even while its group is
- * quiescent, and when nodes other than its leader wake it.
+ * Checks that a state's reported age is never below the time for which the node has really heard from nobody, even
+ * while its group is quiescent, and when nodes other than its leader wake it.
  */
 export function checkAge(world: NodeContext, { id, rate, up }: SimulatedHost): void {
   if (up === undefined) return;

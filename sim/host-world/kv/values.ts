@@ -5,10 +5,10 @@ import type { Rng } from "../kernel/rng.js";
 
 /** One value in this many is long, so that log writes span several sectors and pages of a disk. */
 const LONG = 8;
-/** Most characters of a long value: two of them fit into a command that compares. */
+/** The most characters of a long value: two of them fit into a command that compares. */
 const MAX_LENGTH = 1700;
 
-/** @param name unique to this value */
+/** Draws a value to write, which is sometimes long. It begins with `name`, which must be unique. */
 export function drawValue(name: string, random: Rng): string {
   return random.oneIn(LONG) ? name.padEnd(1 + random.below(MAX_LENGTH), "-") : name;
 }

@@ -28,7 +28,7 @@ export class AppliedLog {
 
   constructor(protected readonly violate: Violate) {}
 
-  /** The log up to but excluding an index: everything that a cluster which begins with that much data knows. */
+  /** A copy of the log before an index: everything that a cluster which begins with that much data knows. */
   upTo(end: number): AppliedLog {
     return this.copyInto(new AppliedLog(this.violate), end);
   }
@@ -64,6 +64,7 @@ export class AppliedLog {
   }
 
   /**
+   * Records a command that a node applies, or compares it with the one that is known at its index.
    * @param behind indexes, one of which is that of the previous command.
    * @returns whether this is the first machine to apply this index
    */
@@ -83,7 +84,7 @@ export class AppliedLog {
     return false;
   }
 
-  /** The command that a client got a response for must be at this index. */
+  /** Checks that the command for which a client got a response is at this index. */
   acknowledged(index: number, command: Uint8Array): void {
     const known = this.#chain.get(index)?.command;
     if (known === Buffer.from(command).toString("base64")) return;
@@ -99,7 +100,7 @@ export class AppliedLog {
     else known.add(last);
   }
 
-  /** A node has a snapshot with this configuration at this index. */
+  /** Checks that all snapshots of an index have the same configuration. */
   configured(node: number, index: number, configuration: string): void {
     const known = this.#configurations.get(index);
     if (known === undefined) this.#configurations.set(index, configuration);
@@ -111,7 +112,7 @@ export class AppliedLog {
     }
   }
 
-  /** @returns indexes, one of which is that of the last command in a snapshot */
+  /** Checks that some node made a restored snapshot. Returns the possible indexes of its last command. */
   restored(node: number, digest: string): ReadonlySet<number> {
     const known = this.#snapshots.get(digest);
     if (known === undefined) this.violate("snapshots", `node ${node} restores a snapshot that no node ever made`);

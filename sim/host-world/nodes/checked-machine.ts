@@ -7,9 +7,9 @@ import type { AppliedLog } from "./applied-log.js";
 export type CheckableMachine<Result> = Required<StateMachine<Result>> & Partial<AppliesInSteps<Result>>;
 
 export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSteps<Result> {
-  /** Indexes, one of which is that of the last command applied. */
+  /** The possible indexes of the last command applied. After a restore, there may be several. */
   #behind: ReadonlySet<number> = new Set([0]);
-  /** The command that is not complete. */
+  /** The command that is being applied, and is not complete yet. */
   #current: { readonly index: number; readonly isFirst: boolean } | undefined;
   #takes = false;
 
@@ -20,7 +20,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
     private readonly isAlive: () => boolean,
   ) {}
 
-  /** Index of the last command applied, at the most. */
+  /** An upper bound on the index of the last command applied. */
   get last(): number {
     return Math.max(...this.#behind);
   }
@@ -51,7 +51,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
     if (this.isAlive()) this.changed(isFirst ? index : undefined);
   }
 
-  /** Whether the node has just received the state for a snapshot. Ask once for each. */
+  /** Whether the node has just asked this machine for a snapshot. Reading it resets it, so ask once for each. */
   takes(): boolean {
     const takes = this.#takes;
     this.#takes = false;
@@ -76,7 +76,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
   }
 
   /**
-   * A command is complete, or a snapshot is restored. Subclasses check the state here.
+   * Called when a command is complete, or a snapshot is restored. Subclasses check the state here.
    * @param first the command's index, if this node is the first to apply it
    */
   protected changed(_first?: number): void {}

@@ -12,7 +12,7 @@ const MICROSECONDS = 1000;
 export class Contacts {
   /** When the last message from a leader arrived, or this node was elected, in microseconds of virtual time. */
   #leader = Number.NEGATIVE_INFINITY;
-  /** The term and configuration in which it last led, and since when. */
+  /** The term and configuration in which the node last led, and since when. */
   #led = { term: 0, configuration: 0, since: Number.NEGATIVE_INFINITY };
   /** When the last message from each sender arrived. */
   readonly #heard = new Map<number, number>();
@@ -25,8 +25,10 @@ export class Contacts {
     this.#heard.set(view.getUint32(Header.from, true), now);
   }
 
-  /** The node leads. If it has not led in this term before, a majority has just voted for it. The time starts again
-   * with each membership change, which the index of the configuration identifies. */
+  /**
+   * Notes that the node leads. If it has not led in this term before, a majority has just voted for it. The time starts
+   * again with each membership change, which the index of the configuration identifies.
+   */
   leads(term: number, configuration: number, now: number): void {
     const before = this.#led;
     if (term === before.term && configuration === before.configuration) return;

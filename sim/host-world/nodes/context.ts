@@ -22,7 +22,7 @@ export interface Application {
   createProcess(parts: ProcessParts): ApplicationProcess;
   /** Starts the clients. They send requests while `world.isServing`. */
   begin(): void;
-  /** After a disaster, a recovered cluster has replaced the previous one. */
+  /** Called after a disaster, when a recovered cluster has replaced the previous one. */
   generationBegins(generation: Generation): void;
   /**
    * The request that a client still waits for; undefined if none waits. After faults stop, this must become undefined.
@@ -53,18 +53,18 @@ export interface ProcessParts {
 }
 
 export interface ApplicationProcess {
-  /** Any `RaftNode`. The world operates it, and leaves commands to the application. */
+  /** The process's `RaftNode`. The world operates it, and leaves commands to the application. */
   readonly node: Omit<RaftNode<unknown>, "propose">;
-  /** Usually a `CheckedMachine`. */
+  /** The process's state machine, usually a `CheckedMachine`. */
   readonly machine: {
-    /** Index of the last command applied, at the most. */
+    /** An upper bound on the index of the last command applied. */
     readonly last: number;
-    /** Whether the node has just received the state for a snapshot. Asked once for each snapshot. */
+    /** Whether the node has just asked this machine for a snapshot. Called once for each snapshot. */
     takes(): boolean;
   };
   start(): Promise<void>;
   stop(): Promise<void>;
-  /** Equal on two members exactly if their states are equal. */
+  /** A digest that is equal on two members exactly if their states are equal. */
   stateDigest(): string;
 }
 
@@ -81,7 +81,7 @@ export interface DiskState {
   readonly id: number;
   readonly joins: boolean;
   readonly generation: Generation;
-  /** The rate of its clock. */
+  /** The rate of the node's clock, relative to virtual time. */
   readonly rate: number;
   readonly volume: Volume;
   readonly log: LogRecord;
@@ -94,7 +94,7 @@ export interface SimulatedHost extends DiskState, Omit<ChaosTarget, "volume"> {
   /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
    * `halted`: the operator keeps it from running. */
   readonly state: "member" | "lost" | "retired" | "halted";
-  /** Highest index that it has ever applied. */
+  /** The highest index that the node has ever applied. */
   readonly applied: number;
   /** The node, while it is up. */
   readonly up: Running | undefined;
@@ -103,7 +103,7 @@ export interface SimulatedHost extends DiskState, Omit<ChaosTarget, "volume"> {
   halt(ending: Ending, outage: number): void;
   release(generation: Generation): void;
   retire(): void;
-  /** Faults stop: planned ends of the process are cancelled, and the disk is repaired. */
+  /** Stops this host's faults: cancels planned ends of the process, and repairs the disk. */
   spare(): void;
 }
 
@@ -128,7 +128,7 @@ type Kernel = Pick<
   | "violation"
 >;
 
-/** The world of nodes. */
+/** The world of nodes, as its hosts, its operator and its application see it. */
 export interface NodeContext extends Kernel {
   readonly settings: NodeSettings;
   readonly module: CoreModule;
@@ -143,11 +143,11 @@ export interface NodeContext extends Kernel {
     readonly isBusy: boolean;
     replaceLost(host: SimulatedHost): void;
   };
-  /** The core reported an event. */
+  /** Counts an event of this kind that a core has reported. */
   observed(kind: number): void;
-  /** Something is about to happen to a node, which is checked after the event. */
+  /** Notes that something is about to happen to a node, so that it is checked after the event. */
   touched(host: SimulatedHost): void;
-  /** A node is the leader of a term of its cluster. */
+  /** Notes that a node leads a term of its cluster, and checks that no other node does. */
   leads(id: number, term: number, generation?: Generation): void;
   /** A node that believes it leads: the one with the latest term. */
   leader(): Running | undefined;
@@ -155,8 +155,8 @@ export interface NodeContext extends Kernel {
   mayDamage(host: SimulatedHost): boolean;
   /** Creates a node that will join. */
   addHost(): SimulatedHost;
-  /** A new member has joined, and may have replaced another one. */
+  /** Notes that a new member has joined, perhaps in place of an old one. */
   replaced(old: SimulatedHost | undefined, by: SimulatedHost): void;
-  /** Another cluster replaces the current one. */
+  /** Makes a recovered cluster the current one. */
   begins(generation: Generation): void;
 }

@@ -25,14 +25,14 @@ import { Generation } from "./generation.js";
 const PAUSE = 200;
 /** Power fails under the tool after at most this many disk calls. */
 const MAX_CALLS = 60;
-/** When lost nodes return, and for how long, in microseconds, at most. */
+/** The longest time until lost nodes return after a disaster, in microseconds. */
 const MAX_ABSENCE = 3_000_000;
 const MAX_PRESENCE = 6_000_000;
 
-/** Power failed under the tool. */
+/** Thrown when power fails while the recovery tool runs. */
 class Interrupted extends Error {}
 
-/** A remaining node, and the contents of its directory. */
+/** A node that has survived a disaster, and the contents of its directory. */
 interface RemainingNode {
   readonly host: SimulatedHost;
   readonly state: StoppedState;
@@ -41,11 +41,11 @@ interface RemainingNode {
 export class Disaster {
   readonly #random: Rng;
   #lost: readonly SimulatedHost[] = [];
-  /** The log that the tool found before it wrote, and its last index. */
+  /** The log that the recovery tool found before it wrote, and its last index. */
   #found: { readonly last: number; readonly termAt: (index: number) => number | "snapshot" | undefined } | undefined;
   #left: readonly SimulatedHost[] = [];
 
-  /** @param outage the number of the power failure that comes with it */
+  /** `outage` is the number of the power failure that comes with the disaster. */
   constructor(
     private readonly world: NodeContext,
     private readonly outage: number,
@@ -53,8 +53,7 @@ export class Disaster {
     this.#random = world.fork();
   }
 
-  /** A quorum is lost, and the other nodes are stopped. There are at least two members, and no change is in
-   * progress. */
+  /** Destroys a quorum, and stops the other nodes. There must be two members or more, and no change in progress. */
   strike(): void {
     const { outage, world } = this;
     const random = this.#random;
@@ -75,7 +74,7 @@ export class Disaster {
     }
   }
 
-  /** Resolves when there is a cluster again, which is another one. */
+  /** Recovers a new cluster from a remaining node. Resolves when that cluster exists. */
   async recover(): Promise<void> {
     const { world } = this;
     const { host, state } = await this.#choose();
@@ -92,7 +91,7 @@ export class Disaster {
     else for (const one of gone) if (this.#random.oneIn(2)) this.#comeBack([one]);
   }
 
-  /** The node whose last entry has the highest term and, among those, the highest index. */
+  /** Chooses the remaining node whose last entry has the highest term and, among those, the highest index. */
   async #choose(): Promise<RemainingNode> {
     let best: RemainingNode | undefined;
     for (const host of this.#left) {
@@ -119,7 +118,7 @@ export class Disaster {
     if (!now.isLogSuperseded) this.#checkWritten(host);
   }
 
-  /** The tool's report must match the actual contents of the directory. */
+  /** Checks that the recovery tool's report matches the actual contents of the directory. */
   #checkRead({ id }: SimulatedHost, { isLogSuperseded, lastIndex, lastTerm }: StoppedState): void {
     const found = this.#found;
     if (found === undefined || isLogSuperseded) return;
@@ -129,7 +128,7 @@ export class Disaster {
     this.world.violate("recovery", `${said}, and ends with ${found.last} of term ${found.termAt(found.last)}`);
   }
 
-  /** Every entry that the tool found must still be there, directly followed by the one that it wrote. */
+  /** Checks that every entry that the recovery tool found is still there, directly followed by the one it wrote. */
   #checkWritten({ id, log }: SimulatedHost): void {
     const found = this.#found;
     if (found === undefined) return;
@@ -143,7 +142,7 @@ export class Disaster {
     }
   }
 
-  /** Another cluster replaces the previous one. */
+  /** Begins the recovered cluster's generation, which replaces the previous one. */
   #begin(host: SimulatedHost, members: readonly number[]): void {
     const { world } = this;
     const { applications, number } = world.generation;
@@ -166,7 +165,7 @@ export class Disaster {
     host.release(world.generation);
   }
 
-  /** Nodes that should not run any more are started anyway, for a while. */
+  /** Starts nodes of the old cluster again for a while, although they should not run any more. */
   #comeBack(hosts: readonly SimulatedHost[]): void {
     const { queue } = this.world;
     const from = queue.now + this.#random.below(MAX_ABSENCE);
@@ -178,7 +177,7 @@ export class Disaster {
     }
   }
 
-  /** Runs an operation of the tool on a directory, as often as necessary. */
+  /** Runs an operation of the recovery tool on a directory, and repeats it until it succeeds. */
   async #atLast<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     for (;;) {
       await this.world.sleep(PAUSE);
@@ -191,7 +190,7 @@ export class Disaster {
     }
   }
 
-  /** The tool may fail because of an injected disk error, and must say what to do. */
+  /** Checks an error of the recovery tool: an injected disk error must have caused it, and it must say what to do. */
   #checkError({ id }: SimulatedHost, error: unknown): void {
     const problem = checkErrorMessage(error, DIRECTORY);
     if (!isSimulated(error)) this.world.violate("recovery", `node ${id} is refused: ${describeError(error)}`);
@@ -200,7 +199,7 @@ export class Disaster {
   }
 
   /**
-   * Runs an operation of the tool on a directory.
+   * Runs an operation of the recovery tool on a directory, once.
    * @throws {Interrupted} if power fails meanwhile
    */
   #once<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
@@ -255,7 +254,7 @@ export class Disaster {
     }
   }
 
-  /** The storage that the tool writes to, with the same checks as the node's. */
+  /** The storage that the recovery tool writes to, with the same checks as the node's. */
   #storage(host: SimulatedHost, incarnation: Incarnation, fileSystem: FileSystem, lock: DirectoryLock): CheckedStorage {
     const { world } = this;
     const { id, log, votes } = host;

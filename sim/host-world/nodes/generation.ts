@@ -13,7 +13,7 @@ const FIRST_CLUSTER = 0x4d52n;
 
 /** The data with which a cluster begins. */
 export interface Beginning {
-  /** The previous cluster's applied entries up to this index. */
+  /** The index up to which the previous cluster's applied entries are kept. */
   readonly kept: number;
   /** Index of the last entry that counts as committed. Clients were told nothing about the entries after `kept`, or
    * even that they were lost. */
@@ -24,7 +24,7 @@ const NOTHING: Beginning = { kept: 0, last: 0 };
 
 export class Generation {
   readonly cluster: bigint;
-  /** The members with which it was created. */
+  /** The members with which the cluster was created. */
   readonly initialMembers: readonly MemberInfo[];
   /** The voters once all membership changes are complete. */
   members: readonly number[];
@@ -50,10 +50,7 @@ export class Generation {
     return Buffer.from(encodeConfiguration(this.initialMembers)).toString("base64");
   }
 
-  /**
-   * A node is the leader of a term.
-   * @returns whether it is the first one, or which node was
-   */
+  /** Records the leader of a term. Returns "first" if none was known, or else the id of the known one. */
   leads(id: number, term: number): "first" | number {
     const known = this.#leaders.get(term);
     if (known !== undefined) return known;

@@ -23,11 +23,13 @@ import type { Generation } from "./generation.js";
 import { makeRunning } from "./running.js";
 import { maxDrift } from "./settings.js";
 
-/** Open files of one node: the segment being written, those being read, a snapshot being read, two being
- * written, and those of a repair. */
+/**
+ * The most open files of one node: the segment being written, those being read, a snapshot being read, two being
+ * written, and those of a repair.
+ */
 const MAX_OPEN_FILES = 10;
 
-/** The disk lost durable data without a trace: only the simulation knows. */
+/** Thrown when a disk has lost durable data without a trace, which only the simulation knows. */
 class SilentLoss extends Error {}
 
 export class Host extends Supervisor<NodeContext> implements SimulatedHost {
@@ -39,15 +41,15 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
   /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
    * `halted`: the operator keeps it from running. */
   state: "member" | "lost" | "retired" | "halted" = "member";
-  /** The cluster that it belongs to. */
+  /** The cluster that the host belongs to. */
   generation: Generation;
-  /** Highest index that it has ever applied. */
+  /** The highest index that the node has ever applied. */
   applied = 0;
   #running: Running | undefined;
-  /** The state of the disk when the process began, because recovery may replace a damaged file. */
+  /** Whether the disk was damaged when the process began. Its recovery may have replaced a damaged file since. */
   #wasDamaged = false;
   #wasEndDamaged = false;
-  /** The process has started or has left Raft, and waits for its peers to repair it. */
+  /** Whether the process waits for its peers to repair it, after its start or after it has left Raft. */
   #awaitsRepair = false;
 
   constructor(
@@ -104,13 +106,13 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     );
   }
 
-  /** Ends it, and prevents it from running. */
+  /** Ends the process, and keeps the node from running until {@link release}. */
   halt(ending: Ending, outage: number): void {
     this.state = "halted";
     this.end(ending, 0, outage);
   }
 
-  /** Lets it run again, as a member of a cluster. */
+  /** Lets a halted node run again, as a member of this cluster. */
   release(generation: Generation): void {
     this.state = "member";
     this.generation = generation;
@@ -121,13 +123,13 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     return this.#running?.incarnation;
   }
 
-  /** Everything that the disk holds becomes durable, too. */
+  /** Stops this host's faults, and makes everything on its disk durable. */
   override spare(): void {
     super.spare();
     this.volume.settle();
   }
 
-  /** Ends it for good. */
+  /** Ends the node's process for good. */
   retire(): void {
     this.state = "retired";
     this.end("kill");
@@ -203,7 +205,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
       : undefined;
   }
 
-  /** The node was stopped cleanly. */
+  /** Checks that a node which was stopped cleanly has released its files and its lock. */
   #stopped(incarnation: Incarnation): void {
     if (!incarnation.alive) return;
     if (this.volume.openFiles > 0 || this.volume.owner !== undefined) {
@@ -217,7 +219,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     if (ending === "power" && this.volume.isTearable) this.world.probe("power failed over long writes");
   }
 
-  /** The log was opened. */
+  /** Checks the log that the node has opened: it may lack something only if the disk was damaged. */
   #found({ detail, kind, repair }: Finding): void {
     if (kind === "whole") return;
     const { world, volume } = this;
@@ -239,7 +241,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     throw new SilentLoss(what);
   }
 
-  /** The node did not start. */
+  /** Handles the error of a node that did not start, and checks that it had a reason. */
   #refused(error: unknown): void {
     if (error instanceof SilentLoss) {
       this.#lose();
@@ -274,7 +276,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     return isOnlyOne && volume.damaged().length === 1 && snapshots.own.has(newest.index);
   }
 
-  /** The node stopped because of an error. */
+  /** Handles the error that has stopped a node, and checks that it had a reason. */
   #failed(error: Error): void {
     const { cause } = error;
     if (isSimulated(cause)) {

@@ -70,7 +70,7 @@ export class NodeWorld extends World implements NodeContext {
     return { commits: this.applications.last, ...this.application.totals() };
   }
 
-  /** With the events of the core. */
+  /** How often each rare path was reached, and each kind of the core's events occurred. */
   override reached(): Record<string, number> {
     const events = [...this.#events].map((count, kind) => [EventKindName[kind] ?? `${kind}`, count]);
     return { ...Object.fromEntries(events), ...super.reached() };

@@ -72,10 +72,7 @@ export class Operator {
     await this.#work();
   }
 
-  /**
-   * Loses a quorum for good, as soon as that is allowed.
-   * @param outage its number
-   */
+  /** Loses a quorum for good, as soon as that is allowed. `outage` is the number of that power failure. */
   async meetDisaster(outage: number): Promise<void> {
     if (this.#awaitsDisaster) return;
     this.#awaitsDisaster = true;
@@ -97,7 +94,7 @@ export class Operator {
     return faults.on && this.#isCalm && haveBegun && members.length > 1;
   }
 
-  /** Whether nothing needs to be done and no disk is in doubt. */
+  /** Whether the operator has nothing to do, and no member's disk is damaged. */
   get #isCalm(): boolean {
     const { hosts } = this.world;
     return !this.#busy && !hosts.some(({ volume, state }) => state === "member" && volume.isDamaged);
@@ -166,7 +163,7 @@ export class Operator {
     if (old !== undefined) this.#dismiss(old);
   }
 
-  /** A member was removed. */
+  /** Retires a member that was removed: a lost one at once, a healthy one a little later. */
   #dismiss(old: SimulatedHost): void {
     const { world } = this;
     const { queue, random } = world;
@@ -177,7 +174,7 @@ export class Operator {
   }
 
   /**
-   * The next change towards the goal.
+   * Makes the next change of the members towards replacing one.
    * @param old the member to be removed, if it still exists
    * @param roles those of the new one
    */

@@ -9,12 +9,12 @@ import type { NodeContext, SimulatedHost } from "./context.js";
 /** Election timeouts within which a cluster must recover; replacing several nodes takes most of them. */
 const MAX_TIMEOUTS = 150;
 const MICROSECONDS = 1000;
-/** Snapshots that a node keeps, once it has taken enough. */
+/** The number of snapshots that a node keeps, once it has taken enough. */
 const MAX_SNAPSHOTS = 2;
 /** Segments that a log may have in addition to the space for its entries: the one being written, and one shared with
  * others. */
 const MAX_SEGMENTS = 3;
-/** Entries beyond those that are kept, and their bytes including records; some are longer, most shorter. */
+/** The entries that a compacted log may have beyond `keepEntries`. */
 const SLACK_ENTRIES = 30;
 const MAX_ENTRY = 1024;
 /** ms in which a write reaches every node, and unnecessary data is removed. */
@@ -22,7 +22,7 @@ const SETTLING = 1000;
 /** ms in which a snapshot is taken. */
 const SNAPSHOT_TIME = 10_000;
 
-/** @returns the election timeouts that the recovery took, undefined if a rule was broken before its end */
+/** Lets the cluster recover, and does the final checks. Returns the election timeouts that the recovery took. */
 export async function finishRun(world: NodeContext): Promise<number | undefined> {
   const recovery = await recover(world);
   if (world.violation === undefined) await checkRoom(world);
@@ -86,7 +86,7 @@ async function takesSnapshot(world: NodeContext, host: SimulatedHost): Promise<b
   return world.violation === undefined;
 }
 
-/** Lets events happen until something is done. False if a rule was broken first; taking too long breaks one. */
+/** Lets events happen until `work` is done. False if a rule was broken first; taking too long breaks one. */
 function finish(world: NodeContext, what: string, work: Promise<unknown>): Promise<boolean> {
   let problem: string | undefined = `${what} is not done`;
   world.spawn(

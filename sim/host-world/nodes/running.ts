@@ -31,16 +31,16 @@ class OwnInstance extends CoreInstance {
 
 /** Receives the events of a process. */
 export interface RunningEvents {
-  /** Something is about to happen to it. */
+  /** Called before each event of the process. */
   readonly onEvent: () => void;
-  /** It ends here, according to the plan. */
+  /** Called when the process reaches its planned end. */
   readonly onEnd: () => void;
-  /** The log was opened; an exception prevents the node from starting. */
+  /** Called when the log is opened. An exception prevents the node from starting. */
   readonly onFound: (finding: Finding) => void;
-  /** The node finds its disk too damaged to start. */
+  /** Called when the node finds its disk too damaged to start. */
   readonly onSalvage: () => void;
   readonly onNotice: (notice: NodeNotice) => void;
-  /** The node stopped because of an error. */
+  /** Called when the node has stopped because of an error. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -48,7 +48,7 @@ function clusterOf(message: Uint8Array): bigint {
   return new DataView(message.buffer, message.byteOffset).getBigUint64(Header.cluster, true);
 }
 
-/** Delivers messages to a process, and tells its checkers. */
+/** Makes the transport of a process, which also shows each message to its checkers. */
 function makeTransport(
   world: NodeContext,
   { generation, votes }: DiskState,

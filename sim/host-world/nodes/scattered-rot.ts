@@ -16,11 +16,11 @@ import { type Inode, type Rot, SECTOR } from "../disk/inode.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 
-/** While such rot is on a disk, no other damage and no change of members may happen. So it comes in one period of three, of so many ms. */
+/** Scattered rot comes in one of three periods of this many ms, as it rules out other damage and member changes. */
 const PERIOD_MS = 15_000;
-/** Long enough for a node to restart, find rot, and give up asking its peers for the entries. */
+/** The ms for which a node is cut off: enough to restart, find rot, and give up asking its peers for the entries. */
 const ISOLATION_MS = 8000;
-/** One rot in this many takes the ends of logs, of at most so many sectors. */
+/** One case of scattered rot in this many destroys the ends of logs. */
 const LOG_ENDS = 12;
 const END_SECTORS = 3;
 

@@ -11,12 +11,12 @@ const PERMILLE = 1000;
 export interface NodeSabotage {
   readonly fileSystem?: (fileSystem: FileSystem) => FileSystem;
   readonly instance?: (instance: CoreInstance) => void;
-  /** Nodes whose disk lost durable data are started again as if nothing had happened. */
+  /** Whether nodes whose disk lost durable data are started again as if nothing had happened. */
   readonly trustsLiars?: boolean;
 }
 
 export interface NodeSettings extends WorldSettings {
-  /** Voters at the beginning, 1 to MAX_HOSTS. */
+  /** The number of voters at the beginning, 1 to MAX_HOSTS. */
   readonly nodes: number;
   readonly segmentBytes: number;
   /** Applied entries after which a snapshot is taken; 0: only on request. */
@@ -25,7 +25,7 @@ export interface NodeSettings extends WorldSettings {
   readonly sabotage: NodeSabotage;
 }
 
-/** How much faster or slower than time a clock runs at most: two of them drift apart by no more than leases rely on. */
+/** The most that a clock runs fast or slow, as a fraction, so that two drift apart by no more than leases allow. */
 export function maxDrift({ capacity }: Pick<NodeSettings, "capacity">): number {
   return capacity.leaseDrift / 2 / PERMILLE;
 }

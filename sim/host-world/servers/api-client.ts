@@ -10,11 +10,11 @@ import { type SimRequest, sendRequest } from "./http.js";
 import { REQUEST_TIMEOUT_MS } from "./settings.js";
 
 export const ROOT: Login = { name: "root", password: "root's password" };
-/** May read and write all keys. */
+/** The login of a user who may read and write all keys. */
 export const APP: Login = { name: "app", password: "app's password" };
 /** The range of all keys. */
 export const ALL_KEYS = { key: base64("\0"), range_end: base64("\0") };
-/** A client waits a little longer than the server may take. */
+/** A client's time limit, which is a little longer than the server may take. */
 const CLIENT_TIMEOUT_MS = REQUEST_TIMEOUT_MS + 500;
 const MAX_BACKOFF_MS = 300;
 
@@ -45,7 +45,7 @@ export interface RequestOptions extends Partial<Omit<SimRequest, "method" | "tar
 export class ApiClient {
   readonly random: Rng;
 
-  /** @param login undefined for an anonymous client */
+  /** `login` is undefined for an anonymous client. */
   constructor(
     private readonly world: ServerContext,
     private readonly members: () => readonly Addressee[],

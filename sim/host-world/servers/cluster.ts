@@ -28,10 +28,10 @@ const POLL_MS = 200;
 export const DRAIN_MS = 4000;
 const MAX_UNMOUNTED_MS = 6000;
 const MAX_BACKUP_AGE_MS = 3000;
-/** Average ms between two compactions, and the revisions that one keeps, at most. */
+/** The average ms between two compactions. */
 const COMPACTION_MS = 4000;
 const KEPT_REVISIONS = 30;
-/** The files that survive the loss of a log. */
+/** The choices for which files survive the loss of a log. */
 const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.snap$/];
 
 export interface ClusterPlan {
@@ -53,7 +53,7 @@ export interface Registry {
 
 export abstract class SimCluster {
   readonly names = new NameService();
-  /** All its machines, retired ones too. */
+  /** All machines of the cluster, including retired ones. */
   readonly hosts: ServerHost[] = [];
   /** The register operations of the generations that a restore has ended. */
   readonly pastHistories: (readonly Operation[])[] = [];
@@ -113,7 +113,7 @@ export abstract class SimCluster {
     this.#work("a move", async () => this.move?.());
   }
 
-  /** A member loses its log, unless the operator is busy, or the others could not elect a leader without it. */
+  /** Makes a member lose its log, unless the operator is busy, or the others could not elect a leader without it. */
   loseLog(): void {
     this.#work("the loss of a log", async () => {
       const { wanted, world } = this;
@@ -126,7 +126,7 @@ export abstract class SimCluster {
     });
   }
 
-  /** A member returns with an empty volume for a while, unless the operator is busy. It must take no part. */
+  /** Restarts a member on an empty volume for a while, unless the operator is busy. It must take no part. */
   emptyVolume(): void {
     this.#work("an empty volume", async () => {
       const { root, wanted, world } = this;
@@ -144,7 +144,7 @@ export abstract class SimCluster {
     });
   }
 
-  /** A member is stopped, and other programs get its directory and a backup, unless the operator is busy. */
+  /** Stops a member, and gives its directory and a backup to other programs, unless the operator is busy. */
   mixUp(): void {
     this.#work("a mix-up", async () => {
       const { root, world } = this;
@@ -213,10 +213,10 @@ export abstract class SimCluster {
   /** Starts a new cluster, on empty volumes. */
   protected abstract deploy(size: number, backup: Backup | undefined): void;
 
-  /** One change of the members. It begins and ends with a settled cluster. */
+  /** Makes one change of the members. It begins and ends with a settled cluster. */
   protected abstract change(): Promise<void>;
 
-  /** Left out for pods, whose names follow from their StatefulSet. */
+  /** Restarts members under new host names. Left out for pods, whose names follow from their StatefulSet. */
   protected move?(): Promise<void>;
 
   /** Makes a new cluster of one member's data. Old members return, and no client asks them. */
@@ -323,7 +323,7 @@ export abstract class SimCluster {
     });
   }
 
-  /** A majority turns users on. The member that was down then starts alone, and takes no orders from a stranger. */
+  /** Turns users on while one member is down. That member then starts alone, and must refuse a stranger. */
   async #enableWithoutMember(): Promise<void> {
     await this.until(() => this.checkMembership() === undefined && this.wanted.every(({ up }) => up?.store.isReady));
     const { wanted, world } = this;
@@ -382,7 +382,7 @@ export abstract class SimCluster {
     }
   }
 
-  /** The survivor is a leader with its whole log on disk, so all promises to the clients still hold. */
+  /** Loses all members but a leader with its whole log on disk, and recovers from that, so no promise is lost. */
   async #loseAndRecover(): Promise<void> {
     const { wanted, world } = this;
     const hasAll = (own: NodeStatus | undefined) =>
@@ -397,7 +397,7 @@ export abstract class SimCluster {
       world.violate("isolation", `node ${survivor.id} has kept the identity of its former cluster in a recovery`);
   }
 
-  /** The backup counts as a read of all registers. Its result is what the restored cluster begins with. */
+  /** Takes a backup, loses the cluster, and restores it. The backup counts as a read of all registers. */
   async #loseAndRestore(): Promise<void> {
     const { seen: old, world } = this;
     const keys = registerKeys(world.settings.keys);

@@ -13,18 +13,18 @@ export interface ServerContext extends World {
   readonly module: CoreModule;
   /** The immortal process of all clients and operators. No partition cuts it off. */
   readonly outside: Incarnation;
-  /** Something is about to happen to a machine, which is checked after the event. */
+  /** Notes that something is about to happen to a machine, so that it is checked after the event. */
   touched(host: Addressee): void;
-  /** A server has written a line of its log. */
+  /** Records a line that a server has written to its log. */
   logged(line: string): void;
 }
 
 /** A machine, as the network sees it. */
 export interface Addressee {
   readonly id: number;
-  /** The identity of its cluster, as its last server knew it; 0n if it knew none. */
+  /** The identity of the machine's cluster, as its last server knew it; 0n if it knew none. */
   readonly identity: bigint;
-  /** Its server, from the moment at which that listens. */
+  /** The machine's server, from the moment at which that listens. */
   readonly endpoint: Endpoint | undefined;
 }
 
@@ -33,14 +33,14 @@ export interface Endpoint {
   readonly server: Server;
   readonly incarnation: Incarnation;
   readonly raft: RaftEndpoint;
-  /** Resets the open HTTP connections when the server ends. */
+  /** For each open HTTP connection, a function that resets it when the server ends. */
   readonly connections: Set<() => void>;
 }
 
 export interface RaftEndpoint {
   readonly id: NodeId;
   ids(): ClusterIds;
-  /** A peer has opened a connection, which carries messages in both directions. */
+  /** Accepts a connection that a peer has opened, which carries messages in both directions. */
   accept(peer: NodeId, host: Addressee): void;
 }
 

@@ -15,7 +15,7 @@ import { memberSpecOf, VOLUME_PATH } from "./settings.js";
 
 const MEMBERS = [1, 2, 3].map((id) => memberSpecOf(id, false));
 const POLL_MS = 200;
-/** ms in which two of three initial members usually elect a leader, and in which they get an identity. */
+/** The ms in which two of three initial members usually elect a leader. */
 const ELECTION_MS = 3000;
 const BOOTSTRAP_MS = 12_000;
 const MICROSECONDS = 1000;
@@ -71,7 +71,7 @@ export class EditedList {
     if (owner.up !== undefined) this.world.violate("bootstrap", `node ${owner.id} starts with an edited list`);
   }
 
-  /** An empty member that has met the data founds no cluster with one that has not. */
+  /** Checks that an empty member that has met the one with the data founds no cluster with one that has not. */
   async #meetData(): Promise<void> {
     const [informed, other] = this.#strangers;
     informed.start("bystander");
@@ -90,7 +90,7 @@ export class EditedList {
     }
   }
 
-  /** The empty members connect while the one with the data stands still, and get their identity afterwards. */
+  /** Lets the empty members connect while the one with the data is paused, and get an identity afterwards. */
   async #foundSecondCluster(): Promise<void> {
     const { world } = this;
     const owner = this.#owner;
@@ -127,7 +127,7 @@ export class EditedList {
   }
 }
 
-/** Release 0.1.0 recorded no identity. The node gets one only after its start, so its first connections have none. */
+/** Removes a node's recorded identity, as in release 0.1.0, so that its first connections have none. */
 async function forgetIdentity({ fileSystem }: ServerProcess): Promise<void> {
   const record = readNodeRecord(VOLUME_PATH, fileSystem);
   if (record !== undefined) await writeNodeRecord(VOLUME_PATH, { ...record, identity: undefined }, fileSystem);

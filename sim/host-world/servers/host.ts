@@ -19,13 +19,13 @@ import { MAX_DRIFT } from "./settings.js";
 export type Program = (process: ServerProcess) => Promise<void>;
 
 export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget, Addressee {
-  /** The supervisor runs the program unless it is "retired". Chaos leaves the process of a "bystander" alone. */
+  /** The machine's state. Its program runs unless it is "retired". No fault ends the process of a "bystander". */
   state: "member" | "bystander" | "retired" = "retired";
   volume: Volume;
-  /** The error of its time of day, in ms. */
+  /** The error of the machine's time of day, in ms. */
   skew = 0;
   process: ServerProcess | undefined;
-  /** How often its process has ended without being done. */
+  /** How often the machine's process has ended without being done. */
   crashes = 0;
   /** A command of the operator. It runs in place of the program, under the same faults, until it has succeeded. */
   tool: Program | undefined;
@@ -50,7 +50,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     return this.process?.endpoint;
   }
 
-  /** Its server, once that has started. */
+  /** The machine's server, once that has started. */
   get up(): Server | undefined {
     return this.process?.isUp === true ? this.endpoint?.server : undefined;
   }
@@ -172,7 +172,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     if (process.incarnation.alive) this.tool = undefined;
   }
 
-  /** Synced data never rots here: the worlds of nodes cover that. */
+  /** Makes an empty volume. Synced data never rots on it: the worlds of nodes cover that. */
   #newVolume(): Volume {
     const { faults, queue } = this.world;
     return new Volume({ node: this.id, queue, random: this.world.fork(), faults, mayDamage: () => false });

@@ -27,7 +27,7 @@ export interface SimRequest extends Omit<MemberRequest, "maxResponseBytes"> {
   readonly address?: string | undefined;
   /** Receives each chunk of the response. */
   readonly onChunk?: ((chunk: Uint8Array) => void) | undefined;
-  /** The server does not learn that the client has given up, as behind a proxy. */
+  /** Whether the server does not learn that the client has given up, as behind a proxy. */
   readonly lingers?: boolean | undefined;
 }
 
@@ -35,7 +35,7 @@ export function simulatedMemberClient(world: HttpContext, from: Incarnation, res
   return { request: ({ host }, request) => sendRequest(world, from, resolve(host), request), close: () => undefined };
 }
 
-/** Never rejects. */
+/** Sends an HTTP request over the simulated network, and resolves with its outcome. Never rejects. */
 export function sendRequest(
   world: HttpContext,
   from: Incarnation,

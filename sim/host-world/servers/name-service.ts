@@ -29,8 +29,8 @@ export class NameService {
   }
 
   /**
-   * A stale record leads nowhere while either side has no identity. A node with an empty disk cannot tell two clusters
-   * of one name apart, and no rule could hold it to that.
+   * Resolves a host name. A stale record leads nowhere while either side has no identity. A node with an empty disk
+   * cannot tell two clusters of one name apart, and no rule could hold it to that.
    * @param from the machine that asks; left out for an operator, who gets the right machine
    */
   resolve(name: string, from?: Addressee): Addressee | undefined {

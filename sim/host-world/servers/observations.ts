@@ -10,17 +10,17 @@ import { MAX_DRIFT } from "./settings.js";
 /** A change of a key. */
 export interface Change {
   readonly key: string;
-  /** Null for a deletion. */
+  /** The key's new value; null for a deletion. */
   readonly value: Value;
 }
 
 /** A lease, as its owner knows it. Times are ms of virtual time. */
 export interface LeaseClaim {
-  /** The time before which it must not end. */
+  /** The time before which the lease must not end. */
   until: number;
-  /** When a client first saw that it had ended. */
+  /** When a client first saw that the lease had ended. */
   endSeen?: number;
-  /** Its owner has begun to revoke it. */
+  /** Whether the lease's owner has begun to revoke it. */
   isRevoked?: boolean;
 }
 
@@ -30,7 +30,7 @@ export class Observations {
   initial: ReadonlyMap<string, string> = new Map();
   /** The highest revision that a client has seen. */
   revision = 0;
-  /** The cluster was lost: its clients end. */
+  /** Whether the cluster was lost, so that its clients end. */
   isOver = false;
   /** The changes of each revision, as the first watcher received them. */
   readonly #revisions = new Map<number, readonly Change[]>();
@@ -39,19 +39,19 @@ export class Observations {
   readonly #leases = new Map<string, LeaseClaim>();
   readonly #holders = new Map<string, LeaseClaim>();
 
-  /** @param tag begins every value that this cluster's clients write */
+  /** `tag` begins every value that this cluster's clients write. */
   constructor(
     private readonly world: ServerContext,
     readonly tag: string,
   ) {}
 
-  /** A client has read a value. The keys of locks have empty ones. */
+  /** Checks that a value that a client has read is this cluster's. The keys of locks have empty values. */
   sawValue(key: string, value: Value): void {
     if (value === null || value === "" || value.startsWith(this.tag)) return;
     this.world.violate("isolation", `cluster ${this.tag} has ${key}=${value}, which was written to the other cluster`);
   }
 
-  /** A response says that a change belongs to a revision. */
+  /** Checks a response that says that a change belongs to a revision. */
   sawChange(revision: number, change: Change): void {
     this.sawValue(change.key, change.value);
     this.revision = Math.max(this.revision, revision);
@@ -63,7 +63,7 @@ export class Observations {
     }
   }
 
-  /** A watcher of all keys has received a whole revision. */
+  /** Checks a whole revision that a watcher of all keys has received. */
   sawRevision(revision: number, changes: readonly Change[]): void {
     const known = this.#revisions.get(revision) ?? changes;
     if (textOf(known) !== textOf(changes)) {
@@ -79,7 +79,7 @@ export class Observations {
   }
 
   /**
-   * A grant or a renewal was acknowledged. The leader's clock may be fast.
+   * Records an acknowledged grant or renewal of a lease, allowing for a leader's clock that is fast.
    * @param key the only key of the lease
    * @param sent when the request was sent
    * @param ttl in seconds
@@ -100,7 +100,7 @@ export class Observations {
     this.#checkLease(key, claim);
   }
 
-  /** A client was told that it holds the lock. It does until it releases it, or until its lease may end. */
+  /** Checks that no other client holds the lock that this one was granted, until its release or its lease's end. */
   acquired(holder: string, lease: LeaseClaim): void {
     const now = this.world.milliseconds;
     const [other] = [...this.#holders].find(([, { until }]) => until > now) ?? [];

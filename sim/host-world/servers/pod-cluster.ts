@@ -36,11 +36,11 @@ export class PodCluster extends SimCluster {
   #impostor: ServerHost | undefined;
   /** The volumes of the cluster that the last restore has replaced, by ordinal. */
   #abandoned: readonly Volume[] = [];
-  /** The text of the cluster marker. */
+  /** The text of the marker that tells pods that their cluster exists. */
   #marker = "";
   /** The ordinals of the pods that have a volume claim. */
   readonly #claims = new Set<number>();
-  /** Whether the pods may not look for claims. */
+  /** Whether the pods are forbidden to list the volume claims. */
   #areClaimsHidden = false;
   /** The name of the backup in the StatefulSet's settings. */
   #backupName: string | undefined;
@@ -72,7 +72,7 @@ export class PodCluster extends SimCluster {
     }
   }
 
-  /** As docs/guide/kubernetes.md says, except that one old volume may be deleted too late. */
+  /** Recovers the cluster as docs/guide/kubernetes.md says, except that one old volume may be deleted too late. */
   protected async recover(survivor: ServerHost): Promise<void> {
     const { hosts, root, wanted, world } = this;
     const forgotten = root.random.oneIn(2) ? wanted.find((host) => host !== survivor) : undefined;
@@ -99,7 +99,7 @@ export class PodCluster extends SimCluster {
     }
   }
 
-  /** One pod returns with its volume from before the restore, until the operator deletes that. */
+  /** Brings one pod back with its volume from before the restore, until the operator deletes that. */
   protected override async afterRestore(): Promise<void> {
     const { root, world } = this;
     if (this.#replicas < 3) return;
@@ -138,7 +138,7 @@ export class PodCluster extends SimCluster {
     await this.#finishScaling(before, replicas);
   }
 
-  /** A surplus pod that crashes is not started again, and the others may need its vote. Then the pods must scale up by themselves. */
+  /** Waits for a scaling to end. If a surplus pod crashes and its vote is needed, the pods must scale up again. */
   async #finishScaling(before: number, replicas: number): Promise<void> {
     const haveStopped = () => this.hosts.slice(this.#replicas).every(({ process }) => process === undefined);
     await this.until(() => this.checkMembership() === undefined && haveStopped());
@@ -146,8 +146,9 @@ export class PodCluster extends SimCluster {
   }
 
   /**
-   * One or two pods remain, which have no majority without pod 0. So the surplus pods must stay until it is back, or revert the
-   * scale-down before their grace ends. If they are killed earlier, a remaining pod must revert it.
+   * Scales down to one or two pods, which have no majority while pod 0 is down. So the surplus pods must stay until it
+   * is back, or revert the scale-down before their grace ends. If they are killed earlier, a remaining pod must revert
+   * it.
    */
   async #scaleDownWithoutFirstPod(outlastsGrace: boolean): Promise<void> {
     const { random } = this.root;
@@ -174,7 +175,7 @@ export class PodCluster extends SimCluster {
     await this.#finishScaling(before, replicas);
   }
 
-  /** The pods that return find the volumes of removed nodes. */
+  /** Scales down and up again, so that the pods that return find the volumes of removed nodes. */
   async #rescaleAndReturn(): Promise<void> {
     const before = this.#replicas;
     await this.#rescale(before - 1 - this.root.random.below(2));
@@ -226,7 +227,7 @@ export class PodCluster extends SimCluster {
     this.#impostor = undefined;
   }
 
-  /** The loop of `metalraft pod`. */
+  /** Runs a pod, with the same loop as `metalraft pod`. */
   async #runPod(process: ServerProcess, name: string): Promise<void> {
     const pod = this.#createPod(process, name);
     for (let isRemoved = true; isRemoved; ) {
@@ -286,7 +287,7 @@ export class PodCluster extends SimCluster {
     });
   }
 
-  /** As with `whenScaled=Delete`, in half of the cases. The others leave the volumes of removed nodes for pods that return. */
+  /** Deletes a surplus pod's volume in half of the cases, like `whenScaled=Delete`. Else a pod may find it again. */
   #releaseVolume({ incarnation, runtime }: ServerProcess, name: string): void {
     const ordinal = this.hosts.findIndex((host) => host.name === name);
     if (!incarnation.alive || this.#replicas === 0 || ordinal < this.#replicas || runtime.random() < 0.5) return;
@@ -295,14 +296,14 @@ export class PodCluster extends SimCluster {
     this.world.spawn(this.world.sleep(0).then(() => this.hosts[ordinal]?.loseVolume()));
   }
 
-  /** A pod may end when it finds another cluster that counts on it. The supervisor starts it again. */
+  /** Accepts the error of a pod that finds another cluster that counts on it. The supervisor starts it again. */
   #refusesToServe(error: unknown): undefined {
     if (!(error instanceof UsageError && error.message.includes("belongs to another cluster"))) throw error;
     this.world.probe("pods that refused to serve beside another cluster");
     return undefined;
   }
 
-  /** A node's data may be deleted only by a member of the node's own cluster, which has removed the node. */
+  /** Checks that a node's data is deleted only by a member of the node's own cluster, which has removed the node. */
   #checkDeletion({ endpoint, incarnation }: ServerProcess, path: string): void {
     const id = Number(path.slice(VOLUME_PATH.length + 1).split("/")[0]);
     const owner = this.#servers.get(id);

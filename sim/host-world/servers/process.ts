@@ -19,7 +19,7 @@ import { SimRaftTransport } from "./raft-transport.js";
 import { simulatedRuntime } from "./runtime.js";
 import { CLIENT_BYTES, CLUSTER_NAME, HTTP_PORT, isStrict, RAFT_PORT, REQUEST_TIMEOUT_MS } from "./settings.js";
 
-/** Cheap hashes: the simulation has no secrets. */
+/** The cost of password hashes. It is low, because the simulation has no secrets. */
 const PASSWORD_COST = { ln: 4, r: 1, p: 1 };
 const QUOTA_BYTES = 64 << 20;
 
@@ -40,13 +40,13 @@ export class ServerProcess {
   readonly memberClient: MemberClient;
   readonly log: Logger;
   endpoint: Endpoint | undefined;
-  /** The state machine of its server. */
+  /** The state machine of the process's server. */
   machine: KvMachine | undefined;
-  /** The data directory of its server. */
+  /** The data directory of the process's server. */
   data: string | undefined;
-  /** Whether its server has started, and is not stopping. */
+  /** Whether the process's server has started, and is not stopping. */
   isUp = false;
-  /** The events that it has logged. */
+  /** The names of the events that the process has logged. */
   readonly events = new Set<string>();
   readonly #stop = new AbortController();
   readonly #stopRequested = new Promise<"stop">((resolve) => {

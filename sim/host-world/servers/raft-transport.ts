@@ -12,7 +12,7 @@ import type { Addressee, Endpoint, RaftEndpoint, Resolver, ServerContext } from 
 interface Connection {
   readonly host: Addressee;
   readonly endpoint: Endpoint;
-  /** The ids that each end had when it connected. */
+  /** The cluster's ids that this end had when it connected. */
   readonly ownHello: ClusterIds;
   readonly peerHello: ClusterIds;
 }
@@ -99,13 +99,13 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
     return { host, endpoint, ownHello: this.ids(), peerHello: endpoint.raft.ids() };
   }
 
-  /** As with TCP, each end compares its present identity with the other's hello. So two ends that connect without one notice nothing. */
+  /** Whether a connection stays open. As with TCP, each end compares its present identity with the other's hello. */
   #lasts({ endpoint, host, ownHello, peerHello }: Connection): boolean {
     if (host.endpoint !== endpoint) return false;
     return (checkCluster(this.ids(), peerHello) ?? checkCluster(endpoint.raft.ids(), ownHello)) === undefined;
   }
 
-  /** The check of TCP's hello. */
+  /** Whether the expected peer of the same cluster is at the other end, as TCP's hello checks it. */
   #accepts(peer: NodeId, { endpoint: { raft } }: Connection): boolean {
     const mismatch = checkCluster(this.ids(), raft.ids());
     if (mismatch === undefined && raft.id === peer) return true;

@@ -21,24 +21,24 @@ import { HTTP_PORT, memberSpecOf, RAFT_PORT, VOLUME_PATH } from "./settings.js";
 const COMMAND_TIMEOUT_S = 30;
 /** ms for which a removed member keeps running, at most. */
 const MAX_LEFT_RUNNING_MS = 3000;
-/** In one new cluster of this many, the last initial member starts late, by at most so many ms. */
+/** In one new cluster of this many, the last initial member starts late. */
 const LATE_ONE_IN = 4;
 const MAX_LATE_MS = 8000;
-/** One change of the members in this many is made by several operators at once, who add so many learners. */
+/** One change of the members in this many is made by several operators at once, who each add a learner. */
 const RACE_ONE_IN = 4;
 const RACING_LEARNERS = 2;
-/** Microseconds for which one of them stands still, at most. */
+/** The longest pause of one of the learners that are added at once, in microseconds. */
 const MAX_LEARNER_PAUSE = 500_000;
 
 type Member = MemberSpec & { readonly http: string };
 
 export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
-  /** The machines whose flags found a cluster of one. */
+  /** The machines whose flags bootstrap a cluster of one. */
   readonly #loneFounders = new Set<ServerHost>();
   /** The ids that the operator has begun to remove. Their machines stay wanted until they are retired. */
   readonly #leaving = new Set<number>();
-  /** `--moved`, until the cluster has the new addresses. */
+  /** The members for the flag `--moved`, until the cluster has the new addresses. */
   #moved: readonly Member[] | undefined;
   /** The members of the cluster that the next restore replaces. They have kept their volumes. */
   #abandoned: ServerHost[] = [];
@@ -83,7 +83,7 @@ export class ServeCluster extends SimCluster {
     host.retire();
   }
 
-  /** One member, or all, restart under new host names. */
+  /** Restarts one member, or all, under new host names. */
   protected override async move(): Promise<void> {
     if (this.root.random.oneIn(2)) return this.#moveOne();
     const { wanted, world } = this;
@@ -99,7 +99,7 @@ export class ServeCluster extends SimCluster {
     world.probe("servers moved");
   }
 
-  /** One member restarts under a new host name. Its flags have it recorded, or else `metalraft add` does. */
+  /** Restarts one member under a new host name. Its flags have the name recorded, or else `metalraft add` does. */
   async #moveOne(): Promise<void> {
     const { root, wanted, world } = this;
     const host = wanted[root.random.below(wanted.length)] as ServerHost;
@@ -124,7 +124,7 @@ export class ServeCluster extends SimCluster {
     }
   }
 
-  /** The restored node takes the id and the address of an old member. The other old members return for a while, and call it. */
+  /** Gives the restored node an old member's id and address. The other old members return for a while, and call it. */
   #succeedAbandoned(): Member {
     const { root, world } = this;
     const [first, ...others] = this.#abandoned;
@@ -159,7 +159,7 @@ export class ServeCluster extends SimCluster {
     return !this.#loneFounders.has(host);
   }
 
-  /** No change may undo another one. The learners are removed afterwards. */
+  /** Has several operators add learners at once: no change may undo another. The learners are removed afterwards. */
   async #addAtOnce(): Promise<void> {
     const { root, world } = this;
     const learners = Array.from(
@@ -230,7 +230,7 @@ export class ServeCluster extends SimCluster {
     return this.wanted.map(({ name }) => ({ host: name, port: HTTP_PORT }));
   }
 
-  /** Gives a command until it succeeds. */
+  /** Brings the members to a desired state, by repeating the operator's command until it succeeds. */
   async #reconcile(desired: () => DesiredState): Promise<void> {
     const { world } = this;
     const runtime = simulatedRuntime(world.outside, this.root.random);

@@ -153,7 +153,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     if (this.#lines.length > RECENT_LINES) this.#lines.shift();
   }
 
-  /** The servers' logs say more than the last events do. */
+  /** The last lines of the servers' logs, which say more about a violation than the last events do. */
   protected override recentEvents(): readonly string[] {
     return [...this.#lines];
   }
@@ -187,7 +187,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     );
   }
 
-  /** A name of the main cluster, mostly the leader's, leads to the other cluster for a while. */
+  /** Lets a host name of the main cluster, mostly the leader's, lead to the other cluster for a while. */
   #misroute(): void {
     const { queue, random } = this;
     const pick = ({ leader, wanted }: SimCluster) =>
@@ -200,7 +200,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     queue.at(queue.now + duration * MICROSECONDS, EventLabel.CHAOS, 0, main.names.misroute(right.name, wrong));
   }
 
-  /** At most once in a run. */
+  /** Starts the scenario in which an operator edits a lone member's list to three. It runs at most once. */
   #editList(): void {
     if (this.#editedList !== undefined) return;
     this.faults.count(

@@ -17,7 +17,7 @@ export interface ServerScenario {
   readonly large: boolean;
   /** Longest wait for the next tick, in microseconds. A busy event loop lets requests in between two parts of a job. */
   readonly tickTime: number;
-  /** The numbers of clients that watch, hold leases, and compete for a lock. */
+  /** The number of clients that watch keys. */
   readonly watchers: number;
   readonly lessees: number;
   readonly lockers: number;
@@ -25,9 +25,9 @@ export interface ServerScenario {
 
 export interface ServerWorldSettings extends WorldSettings {
   readonly servers: ServerScenario;
-  /** Initial members of the main cluster. */
+  /** The number of initial members of the main cluster. */
   readonly nodes: number;
-  /** Clients that read and write, and their keys. */
+  /** The number of clients that read and write keys. */
   readonly clients: number;
   readonly keys: number;
   /** Average pause of a client between two requests, in ms. */
@@ -38,13 +38,13 @@ export interface ServerWorldSettings extends WorldSettings {
 
 /** The servers' time limit for a request, in ms. */
 export const REQUEST_TIMEOUT_MS = 2000;
-/** The servers' total for the memory of clients. */
+/** The memory that each server may use for its clients, in bytes. */
 export const CLIENT_BYTES = 8 << 20;
-/** How much faster or slower than time a machine's clock runs, at most. */
+/** The most that a machine's clock runs fast or slow, as a fraction. */
 export const MAX_DRIFT = 0.025;
 export const RAFT_PORT = 8201;
 export const HTTP_PORT = 8101;
-/** Both clusters have this name. */
+/** The name that both clusters of a world have. */
 export const CLUSTER_NAME = 0x4d52n;
 /** Where a machine's volume is mounted. */
 export const VOLUME_PATH = "/data";

@@ -6,14 +6,14 @@ import { Random } from "../../base/random.js";
 import type { HostFault } from "../kernel/faults.js";
 import { DEPLOYMENTS, MAX_DRIFT, type ServerWorldSettings } from "./settings.js";
 
-/** Each of these faults is in about half of the runs. Rot is left to the worlds of nodes. */
+/** The faults that a run may have, each in about half of the runs. Bit rot is left to the worlds of nodes. */
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition", "unheard"] as const),
   ...(["snapshot", "transfer", "clock"] as const),
 ];
 const FACTORS = [0.3, 1, 1, 3];
-/** The world draws from the seed itself; this makes another sequence of numbers. */
+/** Mixed into the seed, so that the settings get other random numbers than the world itself. */
 const SALT = 0x51e7a3c5;
 
 export const SERVER_WORLD_CAPACITY: Capacity = {

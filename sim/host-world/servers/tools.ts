@@ -14,10 +14,10 @@ import type { ServerContext } from "./context.js";
 import type { Program, ServerHost } from "./host.js";
 
 const REPLICA_PATH = "/replica";
-/** All requests depend on this entry, and its loss breaks no promise to a client. */
+/** The entry that raises the cluster version. All requests depend on it, but its loss breaks no promise to a client. */
 const VERSION_ENTRY = encodeRequest({ kind: "clusterVersion", version: CLUSTER_VERSION }, NOBODY);
 
-/** `metalraft recover` makes the node the only member. Its log may be damaged first. */
+/** A program that makes the node the only member, like `metalraft recover`. Its log may be damaged first. */
 export function recoveryOf(world: ServerContext, host: ServerHost, random: Rng): Program {
   const { directory, own } = nodeOf(host);
   let acceptsLoss: boolean | undefined;
@@ -32,7 +32,7 @@ export function recoveryOf(world: ServerContext, host: ServerHost, random: Rng):
 }
 
 /**
- * A node takes a snapshot when the version rises. So its snapshots are lost too, if the log still has all their entries.
+ * Damages the entry that raised the cluster version, and deletes the snapshots if the log has all their entries.
  * @returns whether the log had the entry
  */
 async function loseVersion({ volume }: ServerHost, directory: string, files: FileSystem, random: Rng) {

@@ -6,16 +6,16 @@ import type { Addressee, Endpoint } from "../context.js";
 import { CLIENT_BYTES } from "../settings.js";
 import { Workload, type WorkloadParts } from "./workload.js";
 
-/** A read that white space makes long. */
+/** The body of a read request, padded with white space to make it large. */
 const LARGE_READ = JSON.stringify({ key: base64("k0") }).padEnd(CLIENT_BYTES / 14);
-/** Together they are longer than the total. */
+/** The number of large reads in a flood. Together they exceed the server's memory for clients. */
 const LARGE_READS = 16;
 const WATCH = JSON.stringify({ create_request: { key: base64("k0") } });
-/** A flood costs as much time as many other requests, so it is rare. */
+/** One operation in this many is a flood, which costs as much time as many other requests. */
 const FLOODS_ONE_IN = 40;
 
 export class Flooder extends Workload {
-  /** @param enabledAt the index of the log at which the cluster had users, if any; then it also opens calls without a login */
+  /** `enabledAt` is the index at which users were turned on, if ever. It then also opens calls without a login. */
   constructor(
     parts: WorkloadParts,
     private readonly members: () => readonly Addressee[],
@@ -48,7 +48,7 @@ export class Flooder extends Workload {
     await Promise.all(Array.from({ length: LARGE_READS }, read));
   }
 
-  /** Watches without a login, which stay open until the client gives up. Only so many may be served unchecked. */
+  /** Opens watches without a login, and keeps them open. Only a limited number may be served unchecked. */
   async #openCalls(host: Addressee): Promise<void> {
     const stranger = new ApiClient(this.world, this.members, undefined);
     const staysOpen = async () => {

@@ -32,18 +32,18 @@ export const LOCAL: readonly [string, string, string?][] = [
 
 const ADMINISTRATION = ["/v1/snapshot", "/v3/maintenance/hash"];
 
-/** Whether a restarted member that has missed the users may serve one of those requests. */
+/** Whether a restarted member that has missed the enabling of users may serve a request for this target alone. */
 export function isServedAlone(id: number, target: string): boolean {
   return !isStrict(id) && !ADMINISTRATION.includes(target);
 }
 
 export class Intruder extends Workload {
-  /** The servers that have refused it, and so know that there are users. */
+  /** The servers that have refused the intruder, and so know that there are users. */
   readonly #informed = new WeakSet<Endpoint>();
   /** The servers that ran while users were turned on. One that was cut off learns of them only with its next leader. */
   readonly #earlier: WeakSet<Endpoint>;
 
-  /** @param enabledAt the index of the log at which the cluster had users */
+  /** `enabledAt` is the index of the log at which users were turned on. */
   constructor(
     parts: WorkloadParts,
     private readonly members: () => readonly Addressee[],

@@ -4,7 +4,7 @@ import { base64 } from "../api-client.js";
 import type { LeaseClaim } from "../observations.js";
 import { Workload } from "./workload.js";
 
-/** In seconds. The longer ones outlast the grace of a new leader. */
+/** The TTLs that leases get, in seconds. The longer ones outlast the grace of a new leader. */
 const TTLS = [2, 2, 2, 3, 12, 20];
 const LOCK_TTL = 15;
 const LOCK_NAME = "lock";
@@ -15,7 +15,7 @@ const MAX_LOCK_WAIT_MS = 2500;
 
 interface Lease {
   readonly id: number;
-  /** Its only key. */
+  /** The only key that is attached to the lease. */
   readonly key: string;
   readonly claim: LeaseClaim;
 }
@@ -32,16 +32,13 @@ abstract class LeaseHolder extends Workload {
     return { id, key, claim: this.seen.sawRenewal(key, sent, ttl) };
   }
 
-  /** @returns whether the revocation was acknowledged */
+  /** Revokes a lease. Resolves with whether the revocation was acknowledged. */
   protected async revoke({ claim, id }: Lease): Promise<boolean> {
     claim.isRevoked = true;
     return !this.seen.isOver && (await this.api.etcd("lease/revoke", { ID: id })) !== undefined;
   }
 
-  /**
-   * A linearizable read.
-   * @returns undefined if it fails
-   */
+  /** Whether a key exists, by a linearizable read; undefined if the read fails. */
   protected async exists(encodedKey: string): Promise<boolean | undefined> {
     const response = this.seen.isOver ? undefined : await this.api.etcd("kv/range", { key: encodedKey });
     return response && (response.kvs ?? []).length > 0;
@@ -98,7 +95,7 @@ export class LockClient extends LeaseHolder {
   }
 
   /**
-   * Retries with the same lease, often before the last call has ended at its member.
+   * Acquires the lock. It retries with the same lease, often before the last call has ended at its member.
    * @returns the lock's key, in base64
    */
   async #acquire({ claim, id }: Lease): Promise<string | undefined> {

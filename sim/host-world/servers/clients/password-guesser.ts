@@ -4,7 +4,7 @@ import { APP } from "../api-client.js";
 import type { Addressee } from "../context.js";
 import { Workload, type WorkloadParts } from "./workload.js";
 
-/** Average ms between two series of guesses, and the guesses of one, at most. */
+/** The average ms between two series of guesses. */
 const PAUSE_MS = 4000;
 const MAX_GUESSES = 8;
 /** The throttle's shortest delay, less the drift of a clock, in ms. */

@@ -4,9 +4,9 @@ import type { Call, Result } from "../../../checkers/history.js";
 import { base64, fromBase64, revisionOf } from "../api-client.js";
 import { Workload } from "./workload.js";
 
-/** Attempts of a write with an idempotency key. They take less time than the key is promised to be kept. */
+/** The most attempts of a write with an idempotency key. They take less time than the key is promised to be kept. */
 const MAX_ATTEMPTS = 6;
-/** One request in this many is given up early, after at most so many ms. */
+/** One request in this many is given up early. */
 const HASTY_ONE_IN = 12;
 const MAX_HASTY_MS = 20;
 
@@ -63,7 +63,7 @@ export class RegisterClient extends Workload {
     return { result: value };
   }
 
-  /** With more than one attempt, the value is also the idempotency key. */
+  /** Writes or deletes a key. With more than one attempt, the value is also the idempotency key. */
   async #write(method: "PUT" | "DELETE", key: string, value: string, attempts: number): Promise<Outcome> {
     const headers = attempts > 1 ? { "idempotency-key": value } : {};
     const body = method === "PUT" ? value : "";

@@ -7,14 +7,14 @@ import { ALL_KEYS, type EtcdJson, fromBase64, revisionOf } from "../api-client.j
 import type { Change } from "../observations.js";
 import { Workload } from "./workload.js";
 
-/** ms for which it stays at one member, at most. */
+/** The most ms for which the client watches at one member. */
 const MAX_STAY_MS = 3000;
-/** One time in this many, it stays away so long that a compaction may overtake it. */
+/** One time in this many, the client stays away so long that a compaction may overtake it. */
 const ABSENT_ONE_IN = 8;
 const MAX_ABSENCE_MS = 5000;
 
 export class WatchClient extends Workload {
-  /** The first revision that it has not received; undefined when it has to list. */
+  /** The first revision that the client has not received; undefined when it has to list the keys. */
   #next: number | undefined;
 
   override get pending(): string | undefined {
@@ -24,7 +24,7 @@ export class WatchClient extends Workload {
       : `watcher ${this.id} waits for revision ${this.#next} of ${revision}`;
   }
 
-  /** It goes on after faults stop, until it has caught up. */
+  /** Whether the client goes on. Unlike others, it does so after faults stop, until it has caught up. */
   protected override get isActive(): boolean {
     return this.world.isRunning && !this.seen.isOver;
   }

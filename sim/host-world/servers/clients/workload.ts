@@ -9,7 +9,7 @@ export interface WorkloadParts {
   readonly world: ServerContext;
   readonly api: ApiClient;
   readonly seen: Observations;
-  /** Unique in the world. */
+  /** The client's id, which is unique in the world. */
   readonly id: number;
 }
 
@@ -30,7 +30,7 @@ export abstract class Workload {
     this.random = api.random;
   }
 
-  /** The request that it still waits for. After faults stop, this must become undefined. */
+  /** The request that the client still waits for. After faults stop, this must become undefined. */
   get pending(): string | undefined {
     return this.#isBusy ? `client ${this.id} (${this.constructor.name}) waits for a response` : undefined;
   }
@@ -58,7 +58,7 @@ export abstract class Workload {
     return this.id * 1_000_000 + ++this.#count;
   }
 
-  /** A value that names its cluster. */
+  /** A unique value to write, which begins with its cluster's tag. */
   protected uniqueValue(): string {
     return `${this.seen.tag}${this.unique()}`;
   }
