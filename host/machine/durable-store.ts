@@ -151,10 +151,13 @@ class OpenReads {
   }
 }
 
-/** The tables and columns that `initial` makes in a scratch database. See `Machine.initialColumns`. */
+/**
+ * The tables and columns that `initial` makes in a scratch database. See `Machine.initialColumns`.
+ * @param kind the kind of the transaction; undefined for a rehearsal
+ */
 export async function initialColumnsOf<Store>(
   definition: Definition<Store>,
-  isStepwise: boolean | undefined,
+  kind: "trial bootstrap" | "migration" | undefined,
   parent: StoreEnvironment["directory"] | undefined,
   onOpened?: () => void,
 ): Promise<Columns | undefined> {
@@ -169,7 +172,7 @@ export async function initialColumnsOf<Store>(
         await definition.initial?.(store.state);
         columns = columnsOf(store.state as SqliteDatabase);
       };
-      await (isStepwise ? store.durability?.transaction(1, fill, "trial bootstrap") : store.rehearse?.(fill));
+      await (kind ? store.durability?.transaction(1, fill, kind) : store.rehearse?.(fill));
     } finally {
       await store.close?.();
     }

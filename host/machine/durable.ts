@@ -21,6 +21,7 @@ import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from ".
 import { digestTables } from "./sqlite/digest.js";
 import type { Executable, Queryable } from "./sqlite/driver.js";
 import { expectMigrations, needsSteps, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
+import { isAboutKeys } from "./sqlite/schema/scripts.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -85,7 +86,14 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     digest,
     migrations,
     needsSteps: migrations && ((fromVersion) => needsSteps(migrations, fromVersion)),
-    initialColumns: (directory, onOpened) => initialColumnsOf(definition, machine.needsSteps?.(0), directory, onOpened),
+    initialColumns(directory, onOpened) {
+      const read = (kind?: "trial bootstrap" | "migration") => initialColumnsOf(definition, kind, directory, onOpened);
+      if (machine.needsSteps?.(0) !== true) return read();
+      // Release 1.0.0 has run and checked several scripts as one, and a list that has run cannot be corrected.
+      return read("trial bootstrap").catch((error: unknown) =>
+        isAboutKeys(error) ? read("migration").catch(() => Promise.reject(error)) : Promise.reject(error),
+      );
+    },
     async openStore({ directory, hasLog, id, isTransient, notice }) {
       const environment = { id, directory: await directory(), hasLog, isTransient, notice };
       return storeOf(definition, await definition.open(environment), environment, newestDigestOf(machine));

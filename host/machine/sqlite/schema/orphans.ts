@@ -54,6 +54,14 @@ export class OrphanCheck {
     return this.#tables.some((table) => table.toLowerCase() === name.toLowerCase());
   }
 
+  /** The keys that the parent tables of the orphans have now. Leaves out tables that were created since `earlier`, unless one may be renamed. */
+  readParentKeys(earlier: OrphanCheck): string {
+    const mayBeRenamed = earlier.#tables.some((table) => !this.hasTable(table));
+    const parents = new Set(this.#orphans.map(({ parent }) => parent));
+    const watched = [...parents].filter((parent) => mayBeRenamed || earlier.hasTable(parent));
+    return JSON.stringify(watched.map((parent) => keysOf(this.db, parent)));
+  }
+
   /**
    * The first orphans that the database did not have before.
    * @param now a check that has just been constructed. It saves a search, and tolerates a "foreign key mismatch"
@@ -92,6 +100,14 @@ function isFreeOfOrphans(db: Queryable): boolean {
 
 function tablesOf(db: Queryable): string[] {
   return selectRows<{ name: string }>(db, ["name"], "sqlite_master WHERE type = 'table'").map(({ name }) => name);
+}
+
+/** As one text, the values of a table's primary key, and of any column with a name that a foreign key refers to. */
+function keysOf(db: Queryable, table: string): unknown {
+  const targets = 'SELECT "to" FROM sqlite_master child, pragma_foreign_key_list(child.name)';
+  const from = `pragma_table_xinfo(${quoteText(table)}) WHERE pk OR name COLLATE NOCASE IN (${targets})`;
+  const values = selectRows<{ name: string }>(db, ["name"], from).map(({ name }) => `quote(${quoteName(name)})`);
+  return selectValue(db, `SELECT group_concat(${values.join(" || ',' || ")}) FROM main.${quoteName(table)}`);
 }
 
 function orphansOf(db: Queryable, table: string): Orphans[] {

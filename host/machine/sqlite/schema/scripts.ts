@@ -47,16 +47,19 @@ export class Scripts {
     this.current = 0;
     this.check = check;
     this.#isRebuilding = false;
+    this.#settings = undefined;
   }
 
   run(number: number, sql: string, exec: (sql: string) => void): void {
     if (number > this.last) this.next ??= sql;
     if (number < this.first || number > this.last) return;
-    if (this.current > 0) this.#endScript();
-    this.current = number;
-    this.needsKeysOff = this.#isRebuilding || requiresKeysOff(sql);
+    this.#settings?.restorePragmas();
     this.#settings = new SavedSettings(this.db);
     this.#settings.save(sql);
+    const hasRun = this.current > 0 && this.#endScript(() => exec(sql));
+    this.current = number;
+    this.needsKeysOff = this.#isRebuilding || requiresKeysOff(sql);
+    if (hasRun) return;
     const cascading = this.#cascading ?? number;
     if (cascading === number) {
       // A new database may run the script as a command, and its rebuild of a table must lose no rows there.
@@ -71,14 +74,28 @@ export class Scripts {
     }
   }
 
-  #endScript(): void {
-    this.#settings?.restorePragmas();
-    if (this.check === undefined) return;
+  /**
+   * Checks the current script for orphans. If they rule it out as a release of its own, it may have shared a release of 1.0.0 with the
+   * next script, which removes them. That script must leave the parents' keys alone, or a new row could inherit a deleted row's dependents.
+   * @returns whether the next script has run
+   */
+  #endScript(runNext: () => void): boolean {
+    if (this.check === undefined) return false;
     const next = new OrphanCheck(this.db);
     const orphans = this.check.findNew(next);
     this.#isRebuilding = orphans !== undefined && (this.#isRebuilding || !next.hasTable(orphans.parent));
     if (orphans === undefined) this.check = next;
-    else if (!this.#isRebuilding) throw orphanError(orphans, this.needsKeysOff, this.current);
+    if (orphans === undefined || this.#isRebuilding) return false;
+    try {
+      if (this.#cascading === undefined && (this.needsKeysOff || !orphans.hasAction)) {
+        const keys = next.readParentKeys(this.check);
+        runNext();
+        if (this.check.findNew() === undefined && next.readParentKeys(this.check) === keys) return true;
+      }
+    } catch (error) {
+      if (isStoreFailure(error)) throw error;
+    }
+    throw orphanError(orphans, this.needsKeysOff, this.current);
   }
 
   /**
@@ -134,6 +151,6 @@ export function requiresKeysOff(sql: string): boolean {
   return DROPS_TABLE.test(sql) || KEYS_OFF.test(sql);
 }
 
-function isAboutKeys(error: unknown): boolean {
+export function isAboutKeys(error: unknown): boolean {
   return !isStoreFailure(error) && /foreign key|REFERENCES column/i.test(describeError(error));
 }

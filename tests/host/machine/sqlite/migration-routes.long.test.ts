@@ -43,6 +43,7 @@ const PRISMA = `-- RedefineTables\nPRAGMA defer_foreign_keys=ON; PRAGMA foreign_
   PRAGMA foreign_keys=ON; PRAGMA defer_foreign_keys=OFF;`.replaceAll(/\b(new_)?users\b/g, '"$&"');
 const DELETE = "DELETE FROM users WHERE id = (SELECT max(id) FROM users)";
 const INSERT = "INSERT INTO users (name) VALUES ('new')";
+const CLEAN = "DELETE FROM notes WHERE owner NOT IN (SELECT id FROM users)";
 const DROP = "CREATE TABLE drafts (text); DROP TABLE drafts";
 const CHANGES = [
   REBUILD.join(";"),
@@ -164,9 +165,35 @@ it.each([
 });
 
 it.each([
+  [seed(""), [DELETE, CLEAN, INSERT], "1 ada,2 new; 1 a"],
+  [seed(""), [DELETE, "UPDATE notes SET owner = 1; UPDATE users SET name = 'eve'"], "1 eve; 1 a,1 b"],
+  [seed("DEFERRABLE INITIALLY DEFERRED"), [DELETE, CLEAN], "1 ada; 1 a"],
+  [seed(), [`${DROP}; ${DELETE}`, CLEAN], "1 ada; 1 a"],
+  [
+    seed(),
+    [
+      "CREATE TABLE tags (id PRIMARY KEY); ALTER TABLE notes ADD tag REFERENCES tags DEFAULT 7",
+      "INSERT INTO tags VALUES (7)",
+    ],
+    "1 ada,2 bob; 1 a 7,2 b 7",
+  ],
+])("a script may leave orphans to the next, as in one release of 1.0.0: %#", async (first, scripts, rows) => {
+  const [list, restore] = [[first, ...scripts], join(temporaryDirectory(), "backup")];
+  await deploy([first], {}, restore);
+  expect([await deploy(list, { restore }), await deploy(list)]).toEqual([rows, rows]);
+});
+
+it("the check of the build and of strict passes a list that 1.0.0 could only run as one script", async () => {
+  const columns = await machineOf([seed(""), DELETE, DROP, CLEAN]).initialColumns?.();
+  expect(columns?.get("users")).toEqual(["id", "name"]);
+});
+
+it.each([
   [seed(), [DELETE, DROP], "list ends with migration 2 first"],
   [seed(), [INSERT, PRISMA, INSERT, "DELETE FROM users"], "list ends with migration 4 first"],
   [seed(""), [DELETE, INSERT], "a row of notes refers to no row of users (in migration 2)"],
+  [seed(""), [DELETE, "UPDATE notes SET owner = 2; UPDATE users SET id = 2"], "of users (in migration 2)"],
+  [seed(""), [`ALTER TABLE users RENAME TO a; DELETE FROM a`, "INSERT INTO a VALUES (1, ''), (2, '')"], "migration 2"],
 ])("a release that would give other rows is refused, and changes nothing: %#", async (first, scripts, message) => {
   const data = temporaryDirectory();
   await deploy([first], { data });
