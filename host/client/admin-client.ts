@@ -68,7 +68,7 @@ export type AdminReply =
 /** A node's error text for clients that do not log in. */
 const NOBODY = "this cluster has users: say who you are";
 
-/** This process's credentials for nodes; undefined: without TLS. */
+/** This process's TLS credentials for its requests to nodes; undefined if they use no TLS. */
 let identity: CredentialSource | undefined;
 
 /** Makes all requests of this process use TLS with these credentials; with undefined, they use no TLS. */

@@ -20,7 +20,7 @@ import type { Notify } from "./notices.js";
 import { OWN_ORIGIN } from "./origins.js";
 import { type CallRoute, timeoutOf } from "./requests.js";
 
-/** A longer body is written in pieces, so that the progress of a slow reader shows. */
+/** The size of the pieces in which a long response is written, so that the progress of a slow reader shows. */
 const PIECE_BYTES = 256 << 10;
 /** The headers that keep nginx and compressing middleware from holding the parts of a response back. */
 const UNBUFFERED = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" };

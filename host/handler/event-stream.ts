@@ -19,7 +19,7 @@ import type { CallContext } from "./call-context.js";
 import type { Body } from "./call-target.js";
 import { bytesOf, type Format } from "./formats.js";
 
-/** An event is usually no longer than this multiple of its result in CBOR. */
+/** A server-sent event is usually no longer than this multiple of its result in CBOR. */
 const EVENT_GROWTH = 2;
 /** A run of a slow query is expected to take at most this multiple of the longest recent one. */
 const SLOW_GROWTH = 8;

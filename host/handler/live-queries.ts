@@ -17,7 +17,7 @@ export const MAX_LIVE_QUERIES = 16_384;
 const MAX_UNREADY_HEARTBEATS = 2;
 /** The most extra heartbeats that an unready member keeps a slow stream: a slow query makes any member unready. */
 const MAX_SLOW_HEARTBEATS = 12;
-/** An authorized stream ends after four to five minutes. The jitter spreads the streams that were opened together. */
+/** The least ms until a stream must be authorized again. Jitter is added, to spread the renewals. */
 const RENEWAL_MS = 240_000;
 const RENEWAL_JITTER_MS = 50_000;
 

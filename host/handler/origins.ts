@@ -7,7 +7,7 @@ import type { HttpRequest } from "../http/message.js";
 export interface OriginGrant {
   /** The headers that let the page read a response. */
   readonly headers: Readonly<Record<string, string>>;
-  /** False for a page that only "*" allows: it must not act as the user who is logged in. */
+  /** Whether the request's cookies count. False for a page that only "*" allows: it must not act as the user. */
   readonly allowsCookies: boolean;
 }
 

@@ -9,15 +9,15 @@ import type { HttpResponse } from "./message.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;
-/** Unsent bytes that are not charged, as the stream itself takes more: short responses are sent even when the budget is used up. */
+/** The unsent bytes of a response that are free of charge, so short responses are sent even on a spent budget. */
 export const FREE_RESPONSE_BYTES = 4 << 10;
 /** The bytes of a large body that must arrive before it gets room for the rest: a mere length holds up nobody. */
 const DEPOSIT_BYTES = 16 << 10;
-/** ms without progress after which a transfer makes way for those that wait. */
+/** The ms without progress after which a client's transfer gives up its memory to those that wait. */
 export const SLOW_CLIENT_MS = 1000;
 /** ms after which any transfer makes way for those that wait. Sooner, a busy node would begin many and finish none. */
 const TURN_MS = 5000;
-/** A check that comes this many ms late shows a busy node, and says nothing of the client. */
+/** A progress check that comes this many ms late shows a busy node, and says nothing of the client. */
 const LATE_MS = 100;
 /** The bytes of a body that must arrive between two checks to count as progress. */
 const PROGRESS_BYTES = 64 << 10;

@@ -45,7 +45,7 @@ export type HttpErrorName =
 /** Seconds after which a refused client may try again: about the length of an election. */
 export const RETRY_AFTER_SECONDS = 1;
 
-/** The limit that a request has exceeded, in bytes. */
+/** The header that gives the limit which a request has exceeded, in bytes. */
 export const LIMIT_HEADER = "metalraft-limit";
 
 export class HttpError extends Error {

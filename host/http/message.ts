@@ -7,9 +7,9 @@ import type { TimeSlicer } from "../base/time-slicer.js";
 
 export interface HttpRequest {
   readonly method: string;
-  /** "1.0" or "1.1", for a request over HTTP/1. */
+  /** The HTTP version, "1.0" or "1.1", for a request over HTTP/1. */
   readonly version?: string;
-  /** Path and query. */
+  /** The request's path and query. */
   readonly url: string;
   /** The headers, by their names in lower case. `host` is there over HTTP/2, too. */
   readonly headers: IncomingHttpHeaders;

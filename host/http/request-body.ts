@@ -6,7 +6,7 @@ import { noRoom, tooLarge } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
 
 export interface BodyLimits {
-  /** The name of the content, for the error. */
+  /** What the body holds, in words, for the error if it is too long. */
   readonly what: string;
   /** The body's maximum length in bytes. */
   readonly maxBytes: number;

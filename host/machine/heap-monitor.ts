@@ -18,7 +18,7 @@ const OBJECT_BYTES = 48;
 const BOX_BYTES = 20;
 /** The rough size of each key or value in a hash table of V8. */
 const TABLE_BYTES = 16;
-/** An object with more keys and values is taken for a hash table. Smaller ones share their keys with others of their shape. */
+/** The most keys and values of an object that counts as a record with a shared shape, and not as a hash table. */
 const MAX_RECORD_ITEMS = 256;
 
 export class HeapMonitor {

@@ -112,7 +112,7 @@ export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema
   readonly inputs?: I;
   /** A Standard Schema for the option `caller` of a call. Handlers get its output as `context.caller`, and the log keeps it. */
   readonly caller?: S;
-  /** For each named command, the time of day in ms at which the leader runs it, without an input; or undefined. */
+  /** The timers: for each named command, a function that gives the time in ms at which the leader runs it, if any. */
   readonly due?: Due<State>;
 }
 

@@ -9,12 +9,12 @@ const VALUES_PER_STEP = 1024;
 
 export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
 
-/** A value is not plain data. */
+/** Thrown for a value that is not plain data, such as a function or an instance of a class. */
 export class DataError extends TypeError {
   override readonly name = "DataError";
   constructor(
     message: string,
-    /** Where the value is, such as `input.items[3].callback`. */
+    /** The path to the offending value, such as `input.items[3].callback`. */
     readonly path: string,
   ) {
     super(message);

@@ -27,7 +27,7 @@ const INLINE_ITEMS = 512;
 /** The most objects in one Set of seen objects: a Set has a limit, and growing a large one blocks the process. */
 const OBJECTS_PER_SET = 1 << 20;
 const KINDS = ["Array", "Object", "Map", "Set", "Date", "Uint8Array"] as const;
-/** The kind of an object without a prototype. */
+/** The kind number of an object without a prototype, in a reference. */
 const DICTIONARY = KINDS.length;
 const SMALL_FRAME_BYTES = 32 << 10;
 const PLAIN = encodeOptions(TYPE_ENCODERS);

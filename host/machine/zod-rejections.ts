@@ -29,7 +29,7 @@ const CUSTOM_KINDS = new Set<unknown>(["custom", "transform", "pipe", "ZodEffect
 const OWN_FUNCTIONS = ["fn", "transform"];
 
 const guarded = new WeakSet<Part>();
-/** The parts whose children are guarded too. */
+/** The parts of schemas whose children have their wrappers too. */
 const expanded = new WeakSet<Part>();
 /** The wrappers made so far. The clones of a schema share its definition, whose functions need only one wrapper. */
 const wrappers = new WeakSet<object>();
@@ -37,9 +37,9 @@ const wrappers = new WeakSet<object>();
 const failedScopes = new WeakSet<object>();
 /** A scope that never fails. The application's functions run in it, so that their own calls of zod always settle. */
 const NO_SCOPE: object = {};
-/** The innermost scope on the stack. */
+/** The innermost run of a schema or of a list of checks that is on the call stack. */
 let currentScope = NO_SCOPE;
-/** During a trial: the steps that remove its wrappers, and whether a part has returned a promise. */
+/** While a schema has wrappers on trial: the steps that remove them, and whether a part has returned a promise. */
 let trial: { readonly undo: (() => void)[]; hasPromise: boolean } | undefined;
 
 /** Wraps the parts of a schema for good. */

@@ -19,7 +19,7 @@ interface ZodSchema extends InputSchema<unknown, unknown> {
   readonly _zod?: { run?(payload: Payload, context: { async: true }): MaybePromise<Payload> };
 }
 
-/** What is known of a schema. It is on trial until it has accepted a value or returned a promise. */
+/** Whether each schema is synchronous. It has no entry until it has accepted a value or returned a promise. */
 const modes = new WeakMap<ZodSchema, "synchronous" | "asynchronous">();
 
 export function validateWithZod(schema: ZodSchema, value: unknown): MaybePromise<SchemaResult> {

@@ -16,7 +16,7 @@ export type ReportFlags = Pick<SimFlags, "core" | "json" | "minutes" | "out" | "
 
 /** The words in a campaign's report that differ between the simulators. */
 export interface Wording {
-  /** The command of a run, without its seed or trace. */
+  /** The command line that repeats a run, without its seed or trace. */
   readonly command: string;
   /** What the simulator's traces consist of, as a plural noun. */
   readonly parts: string;
@@ -130,7 +130,7 @@ function firstLine(text: string): string {
   return text.split("\n")[0] ?? "";
 }
 
-/** A result without the contents of its failures' files. */
+/** A campaign's result without the traces and diagrams of its failures. */
 function withoutTraces<Campaign extends Result>(result: Campaign) {
   return { ...result, failures: result.failures.map(({ diagram: _, trace: __, ...failure }) => failure) };
 }

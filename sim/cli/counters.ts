@@ -3,7 +3,7 @@
 const NAME_WIDTH = 36;
 const COUNT_WIDTH = 12;
 
-/** The lines of tables, by their titles; none unless `verbose`. */
+/** Formats tables of counters, given by their titles, as lines; none unless `verbose`. */
 export function counterTables(
   verbose: boolean,
   tables: Readonly<Record<string, Readonly<Record<string, number>>>>,

@@ -9,7 +9,7 @@ import type { HostMutant } from "./mutant.js";
 
 const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
-/** A check fails without any mutant. */
+/** Thrown when a check fails without any mutant, so that it proves nothing. */
 export class BaselineError extends Error {}
 
 /** Throws a {@link BaselineError} unless the check has passed on the unchanged sources. */

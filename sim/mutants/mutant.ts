@@ -34,7 +34,7 @@ export interface HostMutant extends Mutant {
   readonly replicas?: boolean;
 }
 
-/** A mutant that does not fit the sources any more. */
+/** Thrown when a mutant's text does not fit the sources any more. */
 export class PatchError extends Error {
   override readonly name = "PatchError";
 }

@@ -18,7 +18,7 @@ type Verdict = Omit<Finding, "ms">;
 
 const NOTHING: Verdict = { outcome: "nothing", by: "" };
 
-/** The most timed runs for one mutant: each takes as long as several random ones. */
+/** The most runs in virtual time for one mutant: each takes as long as several random ones. */
 const TIMED_RUNS = 120;
 
 /** Runs simulations, random and timed ones alternately, until a rule is broken. */

@@ -13,7 +13,7 @@ const SHORT = { nodes: 3, steps: 3000, chaos: 100, segmentBytes: 1024 } as const
 /** A capacity that keeps no entries behind a snapshot, so followers that were away soon need a snapshot. */
 const NOTHING_KEPT = { ...HOST_CAPACITY, keepEntries: 0 };
 
-/** Short runs, by their faults. */
+/** The settings of the short runs, by the name of their mix of faults. */
 const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   crashes: { faults: parseHostFaults("lost,reorder,torn-sector,power:5,kill,blackout") },
   alone: { faults: parseHostFaults("lost,reorder,torn-sector,power:5,slow:3"), nodes: 1 },

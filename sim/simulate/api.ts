@@ -130,7 +130,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly fromSchemas?: boolean | undefined;
   /** The callers, for a machine that declares `caller`. Default: they come from that schema. */
   readonly caller?: GeneratorWithPast<Caller | undefined, C & Q> | undefined;
-  /** Conditions by name. Each must hold at first and after every call. It fails by returning false or by throwing. */
+  /** Conditions on the state, by name. Each must hold at first and after every call: false or an error fails it. */
   readonly invariants?: Conditions<State, C, Q, Caller>;
   /** Conditions by name. Each must be true at least once in all runs, which shows that the generators reach it. */
   readonly sometimes?: Conditions<State, C, Q, Caller>;

@@ -8,7 +8,7 @@ import { Random } from "../base/random.js";
 export interface Recipe {
   /** The generator's random choices. */
   readonly draws: readonly number[];
-  /** The ids of the earlier calls whose results or inputs it took. */
+  /** The ids of the earlier calls whose results or inputs the generator has used. */
   readonly links: readonly number[];
   /** For each link of a schema's input: the value taken, and its path in the earlier call ("": the initial state). */
   readonly reused: readonly ({ readonly path: string; readonly value: unknown } | undefined)[];

@@ -56,7 +56,7 @@ export interface Simulation extends Variation {
   readonly harmlessReads: readonly string[];
   /** Set in fast solo runs, where SQLite keeps its database in memory. */
   readonly isTransient?: boolean;
-  /** In replays: an object that no state may hold; see shared-objects.ts. */
+  /** An object that members share, and that no state may hold. Set only in replays; see shared-objects.ts. */
   readonly sharedObject?: object;
 }
 

@@ -27,7 +27,7 @@ export class MachineFailure extends Error {
   override readonly name = "MachineFailure";
   /** The seed of the run: with `runs: 1`, it repeats it. */
   readonly seed: number;
-  /** Such as "determinism", "agreement" or `invariant "money is conserved"`. */
+  /** The rule that was broken, such as "determinism", "agreement" or `invariant "money is conserved"`. */
   readonly rule: string;
 
   constructor({ rule, seed }: Failure, message: string) {

@@ -86,7 +86,7 @@ function compare(first: Walk, second: Walk, { arenas, from, stride, to }: Bracke
   return null;
 }
 
-/** Everything about a run that can be compared, by name. */
+/** Everything about a run that can be compared with another, as texts by name. */
 type Picture = ReadonlyMap<string, string>;
 
 class Walk {

@@ -7,7 +7,7 @@ import * as v from "#included/valibot";
 import type { TextLine } from "../../host/base/text.js";
 import { PlanLimit } from "../../host/core/abi.js";
 
-/** A trace that cannot be read, or does not apply. */
+/** Thrown for a trace that cannot be read, or whose steps do not apply. */
 export class TraceError extends Error {
   override readonly name = "TraceError";
 }

@@ -21,7 +21,7 @@ import {
 
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;
-/** Most steps in a file; a run of millions of actions is repeated by its seed instead. */
+/** The most steps in a trace file; a run of millions of actions is repeated by its seed instead. */
 const MAX_STEPS = 20_000_000;
 
 export interface Trace {

@@ -14,7 +14,7 @@ import { type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
 const GRACE_MS = 1500;
 const MIN_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 1000;
-/** After a slow schema or `authorize`, the member's time has doubled at least this many times. */
+/** The least number of doublings of a member's time limit after a slow schema or `authorize`. */
 const SLOW_CHECK_DOUBLINGS = 2;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 

@@ -23,7 +23,8 @@ type Handlers = Pick<Machine<unknown, unknown, unknown>, "commands" | "queries">
 /** The result of `connect`: a machine's commands, queries and live queries, called over HTTP. */
 export interface Client<M extends Handlers = Machine> {
   /**
-   * Each command takes effect exactly once. It rejects with its own error, or with one whose `definite` says whether it certainly had no effect.
+   * The machine's commands. Each takes effect exactly once. It rejects with its own error, or with one whose `definite`
+   * says whether it certainly had no effect.
    * @example await client.commands.paid({ hold: 7 }, { key: event.id });
    */
   readonly commands: Callers<M["commands"], CommandOptions>;

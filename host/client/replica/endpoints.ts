@@ -66,7 +66,7 @@ export interface Page {
 
 export interface Endpoints {
   readonly urls: readonly string[];
-  /** The position of the member that gets the next request. */
+  /** The position in `urls` of the member that gets the next request. */
   current: number;
   readonly fetch: Fetch;
   /** The application's headers for one request. */

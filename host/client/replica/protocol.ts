@@ -3,7 +3,7 @@
 import type { InputIssue } from "../../machine/inputs.js";
 
 export const CBOR_TYPE = "application/cbor";
-/** The response to a query that accepts this type is `null` as soon as the query starts, and then the {@link Reply}. */
+/** The media type of a response in two parts: `null` as soon as the query starts, and then the {@link Reply}. */
 export const CBOR_SEQUENCE_TYPE = "application/cbor-seq";
 export const EVENT_STREAM_TYPE = "text/event-stream";
 export const Path = {

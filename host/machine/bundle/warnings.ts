@@ -22,7 +22,7 @@ const ENVIRONMENT = /(?:process\w*|__meta\d*|Bun)\.env\b(?:\??\.(\w+)|\["(\w+)"\
 const MAX_LINES = 5;
 
 export interface Warning {
-  /** Set if the remedy is to leave the package outside, or if the script finds packages only within the project. */
+  /** Marks a warning whose remedy is to leave a package outside, or about a script that imports packages. */
   readonly kind?: "package" | "script";
   /** The package, variable, class or file. `--allow` with this name silences the warning. */
   readonly subject: string;

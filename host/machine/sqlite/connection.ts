@@ -57,7 +57,7 @@ export class Connection<Database extends SqliteDatabase> {
   readonly #allowsNesting: boolean;
   #cache: StatementCache | undefined;
   #notice: ((notice: StoreNotice) => void) | undefined;
-  /** The first notice of each kind. */
+  /** The first notice of each kind that this connection has given. */
   readonly #notices = new Map<StoreNotice["kind"], StoreNotice>();
 
   constructor(readonly db: Database) {

@@ -2,7 +2,7 @@
 
 /** The table whose one row has the index of the last applied log entry. */
 export const INDEX_TABLE = "metalraft_applied";
-/** The stored index between the transactions that fill a new database. Such a database is deleted when it is opened. */
+/** The applied index that marks a new database while it is being filled. Such a database is deleted when opened. */
 export const UNFINISHED = -1;
 
 /** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that the store uses. */

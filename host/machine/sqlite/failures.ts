@@ -4,7 +4,7 @@ import { isStoreFailure, markStoreError, sqliteFailureOf } from "../store-errors
 import { hasTable, type Queryable, selectNumber } from "./driver.js";
 
 const MAX_ROWID = 2n ** 63n - 1n;
-/** SQLite's lowest default of `max_page_count`. */
+/** The `max_page_count` from which a database counts as unlimited: SQLite's lowest default. */
 const UNLIMITED_PAGES = 2 ** 30 - 1;
 
 export function isFatal(db: Queryable, error: unknown): boolean {

@@ -9,7 +9,7 @@ const SETTINGS =
   journal_size_limit legacy_alter_table locking_mode max_page_count mmap_size query_only read_uncommitted recursive_triggers
   reverse_unordered_selects secure_delete short_column_names synchronous temp_store threads trusted_schema wal_autocheckpoint
   writable_schema`.split(/\s+/);
-/** By setting, the statement that reads it. */
+/** For each pragma that is a setting, the statement that reads its value. */
 const READS = new Map(SETTINGS.map((name) => [name, `PRAGMA ${name}`])).set(
   "case_sensitive_like",
   "SELECT 'a' NOT LIKE 'A'",

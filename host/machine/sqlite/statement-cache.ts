@@ -66,7 +66,7 @@ export function isCacheable(text: unknown): boolean {
 export class StatementCache {
   /** The cached statements, in the order of their last use. To save work, a use counts only while the cache is full. */
   readonly #entries = new Map<string, Shared>();
-  /** A ring of the latest loans since {@link resume}. */
+  /** A ring of the latest handles that have borrowed a cached statement since {@link resume}. */
   #loans: Loan[] = [];
   #loanCount = 0;
   #prototype: object | undefined;

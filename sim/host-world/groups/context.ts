@@ -23,7 +23,7 @@ export interface GroupContext extends World {
   readonly records: readonly GroupRecord[];
 }
 
-/** A host as the faults of its disk see it. */
+/** A group host, as the code that damages its disk sees it. */
 export interface HostOnDisk {
   readonly id: number;
   readonly volume: Volume;

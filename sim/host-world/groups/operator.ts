@@ -24,7 +24,7 @@ export interface OperatedWorld extends GroupContext {
 }
 
 export class GroupOperator {
-  /** The task in progress. No data rots meanwhile. */
+  /** The operator's task in progress. No data rots meanwhile. */
   task: string | undefined;
 
   constructor(private readonly world: OperatedWorld) {}

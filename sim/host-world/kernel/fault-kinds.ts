@@ -78,7 +78,7 @@ const OTHER_FAULTS = ["deploy", "emfile", "skip", "split", "stall", "bad-release
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, ...OTHER_FAULTS] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
-/** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
+/** The faults that are injected at random moments; the others affect calls, messages and power failures. */
 export const CHAOS = [
   "bit-rot",
   "scattered-rot",

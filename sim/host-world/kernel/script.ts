@@ -11,11 +11,11 @@
 import { type HostFault, isChaos } from "./fault-kinds.js";
 import type { Rng } from "./rng.js";
 
-/** A site at which a fault can happen. */
+/** The place at which a fault can happen: a node, a link, or a power failure. */
 export interface Site {
-  /** The node; 0 for none, or for all. */
+  /** The id of the node that the fault hits; 0 for none, or for all. */
   readonly node: number;
-  /** The receiver of a message from that node. */
+  /** The receiver, for a fault in a message from `node`. */
   readonly to?: number;
   /** The number of the power failure (see Injection.nth) that decides about unsynced data. */
   readonly outage?: number;

@@ -21,7 +21,7 @@ const MAX_DISK_CALLS = 200_000;
 export interface WorldSettings {
   readonly seed: number;
   readonly faults: HostFaultMix;
-  /** Average time between two faults of chaos, in ms. */
+  /** The average time between two faults that are injected at random moments, in ms. */
   readonly chaos: number;
 }
 

@@ -91,8 +91,10 @@ export interface DiskState {
 
 /** A node's disk, and what can be done to its process. */
 export interface SimulatedHost extends DiskState, Omit<ChaosTarget, "volume"> {
-  /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
-   * `halted`: the operator keeps it from running. */
+  /**
+   * The host's state. `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer
+   * a member. `halted`: the operator keeps it from running.
+   */
   readonly state: "member" | "lost" | "retired" | "halted";
   /** The highest index that the node has ever applied. */
   readonly applied: number;

@@ -23,7 +23,7 @@ import { Generation } from "./generation.js";
 
 /** ms between two attempts of the operator. */
 const PAUSE = 200;
-/** Power fails under the tool after at most this many disk calls. */
+/** Power fails during the recovery tool's work after at most this many disk calls. */
 const MAX_CALLS = 60;
 /** The longest time until lost nodes return after a disaster, in microseconds. */
 const MAX_ABSENCE = 3_000_000;

@@ -38,8 +38,10 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
   readonly snapshots: SnapshotRecord;
   readonly votes: Votes;
   readonly rate: number;
-  /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
-   * `halted`: the operator keeps it from running. */
+  /**
+   * The host's state. `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer
+   * a member. `halted`: the operator keeps it from running.
+   */
   state: "member" | "lost" | "retired" | "halted" = "member";
   /** The cluster that the host belongs to. */
   generation: Generation;

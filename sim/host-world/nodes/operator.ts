@@ -13,7 +13,7 @@ import { Disaster } from "./disaster.js";
 
 /** ms between two checks of a change in progress. */
 const PAUSE = 150;
-/** Number of checks whether a disaster may happen, before the operator gives up. */
+/** How often the operator checks whether a disaster may happen, before it gives up. */
 const MAX_LOOKS = 20;
 /** ms that a change may take before it is checked again. */
 const TIMEOUT = 4000;

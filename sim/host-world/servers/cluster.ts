@@ -45,7 +45,7 @@ export interface ClusterPlan {
   readonly lockers: number;
 }
 
-/** Hands out the world's numbers for machines and clients. */
+/** Hands out the ids of a world's machines and clients. */
 export interface Registry {
   addHost(create: (id: number) => ServerHost): ServerHost;
   nextClientId(): number;

@@ -26,7 +26,7 @@ export interface LeaseClaim {
 
 export class Observations {
   readonly history = new History();
-  /** The values of the registers at the beginning. */
+  /** The values of the keys that clients use, at the cluster's beginning. */
   initial: ReadonlyMap<string, string> = new Map();
   /** The highest revision that a client has seen. */
   revision = 0;
@@ -34,7 +34,7 @@ export class Observations {
   isOver = false;
   /** The changes of each revision, as the first watcher received them. */
   readonly #revisions = new Map<number, readonly Change[]>();
-  /** Changes that responses have placed at revisions which no watcher has received yet. */
+  /** Changes that clients' responses have reported, by revision, until a watcher receives that revision. */
   readonly #expected = new Map<number, Change[]>();
   readonly #leases = new Map<string, LeaseClaim>();
   readonly #holders = new Map<string, LeaseClaim>();

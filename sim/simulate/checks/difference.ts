@@ -81,7 +81,7 @@ export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-/** The step to a property in a path. */
+/** The step to a property in a path, such as `.name` or `["odd name"]`. */
 export function propertyStep(key: string): string {
   return IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 }

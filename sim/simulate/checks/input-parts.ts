@@ -36,7 +36,7 @@ export function mergeParts(into: Map<string, InputPart>, from: Map<string, Input
   return into;
 }
 
-/** A line for each outermost part that was never accepted. */
+/** A line for each outermost part of an input's schema that no accepted input had. */
 export function listRefusedParts(part: InputPart, path: string, minRefusals: number): string[] {
   if (!part.isAccepted) return part.refusals < minRefusals ? [] : [`\n  ${path}: ${part.reason}`];
   return [...part.children].flatMap(([step, child]) => listRefusedParts(child, path + step, minRefusals));

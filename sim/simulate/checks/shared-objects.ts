@@ -51,7 +51,7 @@ export function checkBuiltIns(subject: () => string): Finding | undefined {
   return finding;
 }
 
-/** Every object of a state, with the first wanted path to it. */
+/** Every object in a state, with the first path to it that `isWanted` accepts. */
 export function pathsOf(state: unknown, isWanted: (path: string) => boolean = () => true): Map<object, string> {
   const paths = new Map<object, string>(isObject(state) && isWanted("state") ? [[state, "state"]] : []);
   for (const [object, path] of paths) {

@@ -50,7 +50,7 @@ export interface MachineProcess {
   isAlive(): boolean;
 }
 
-/** The event that has led to a state. */
+/** The event that has led to a state, such as a command or a restore. */
 interface Arrival {
   readonly code: Machine;
   readonly step: Step | undefined;

@@ -183,7 +183,7 @@ function drawCalls(simulation: Simulation, seed: number, random: Random, moment:
   });
 }
 
-/** Small limits, so that windows fill and snapshots travel in chunks, but large enough for every input. */
+/** A run's capacity: small, so that windows fill and snapshots travel in chunks, but enough for every input. */
 function capacityFor({ machine, program }: Simulation, calls: readonly Call[], padding: number): Capacity {
   const isOpen = program !== undefined || machine.inputs !== undefined || calls.some(({ recipe }) => recipe?.isOpen);
   const longest =

@@ -25,10 +25,10 @@ import { type RunResult, runPlan } from "./run.js";
 const MAX_EVENTS = 300_000;
 /** The cost of a replay besides its events, in events. */
 const REPLAY_COST = 100;
-/** The cost of a store's call, which uses real files, in events. */
+/** The cost of a durable store's call, which uses real files, counted in simulated events. */
 const STORE_CALL_COST = 10;
 const MAX_PAIRED = 8;
-/** Time between two steps in which a healthy cluster completes the first, in ms. */
+/** The ms between two steps of a shrunk run, which let a healthy cluster complete the first. */
 const SPACING = 10;
 /** The batch sizes to try, in commands. A shared variable shows only if a batch reads it before it sets it. */
 const SMALL_BATCHES = [2, 3, 4, 5];

@@ -43,7 +43,7 @@ export interface Environment {
 
 export interface Variation {
   readonly alike: readonly Setting[];
-  /** In an experiment: whether members differ in this read. */
+  /** Whether members differ in a read. Set only in the replays that look for the cause of a disagreement. */
   readonly varies?: (read: Read) => boolean;
 }
 
@@ -103,7 +103,7 @@ const RANDOM_DATES = { from: Date.UTC(2026, 0), span: 8 * YEAR };
 
 /** The time of day at which cluster runs and examples begin. */
 export const EPOCH = Date.UTC(2030, 0, 1);
-/** Separates the clocks of members with the same profile, in ms. */
+/** The ms by which the clocks of members with the same profile of the environment differ. */
 const CLOCK_ERROR = 1009;
 /** The reads of one call that are kept and biased. Later ones are not, so a loop that draws until content ends. */
 const MAX_READS = 64;

@@ -37,7 +37,7 @@ export function noteTimer(ms: number): void {
   if (time > wakeTime) wakeTime = time;
 }
 
-/** If the result is a promise, it rejects with a {@link HangError} instead of hanging. */
+/** Passes a handler's result on. If it is a promise, it rejects with a {@link HangError} instead of hanging. */
 export function unlessHanging<Result>(name: string, result: Result): Result {
   if (!isPromise(result)) return result;
   return new Promise((resolve, reject) => {

@@ -18,7 +18,7 @@ export function isAsync(code: object): boolean {
   return Symbol.toStringTag in code && code[Symbol.toStringTag] === "AsyncFunction";
 }
 
-/** The cheapest way to run a function in an environment. */
+/** Chooses the cheapest way to run a function in an environment: `withinAsync` only if it is async. */
 export function enterFor(code: object): typeof within {
   return isAsync(code) ? withinAsync : within;
 }

@@ -12,7 +12,7 @@ const ENDS_OF_ORDER = new Set(["LIMIT", "RETURNING", "ON", ")", ";", ""]);
 export function withTieBreaker(sql: string, term: string): string {
   // The text of a view or a trigger would stay in the schema.
   if (sql.match(TOKEN)?.some((token) => token.toUpperCase() === "CREATE")) return sql;
-  /** The clauses around the open parentheses. */
+  /** For each open parenthesis, the SQL clause in which it was opened. */
   const outer: string[] = [];
   let clause = "";
   return sql.replace(TOKEN, (token) => {

@@ -10,7 +10,7 @@ const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
 const MAX_PARTS = 32;
 const MAX_PLACES = 256;
 const ID_KEY = /(^(id|token|key|code|version)|Id|ID|_id|Token|Key)s?$/;
-/** Stands for a property's name at the place of a record's keys. */
+/** The key that stands for all the keys of a record, in place of a property's name. */
 const RECORD_KEY = "(key)";
 
 type Part = "input" | "result" | "caller";

@@ -27,7 +27,7 @@ const INITIAL_STATE = -2;
 /** The origin of a value that is taken from the initial state, and not from an earlier call. */
 const INITIAL = "the initial state";
 const FRESH = "a new value";
-/** Each run takes one of these shares of its reused values from the initial state. */
+/** The choices for the share of a run's reused values that come from the initial state. */
 const INITIAL_SHARES = [0.05, 0.25, 0.5, 0.8];
 /** The tries to reuse an earlier value, which may not fit the field's pattern or range. */
 const MAX_REUSE_TRIES = 3;

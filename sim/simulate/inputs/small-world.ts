@@ -15,7 +15,7 @@ const DRAWS_PER_TRIAL = 4;
 const MIN_CALL_WEIGHT = 0.1;
 
 export class SmallWorld extends Random {
-  /** The number of usual texts, and so of users. */
+  /** The number of different simple texts in this run, and so of users. */
   readonly size = this.pick(SIZES);
   readonly #isWide = new Map<string, boolean>();
   readonly #isOpen = new Map<string, boolean>();

@@ -31,7 +31,7 @@ export interface Effect {
   finding: Finding | undefined;
 }
 
-/** A step, as the first member took it. */
+/** A step of a solo run with its effects, as the first member took it. */
 export interface Taken {
   /** The step that was taken; undefined for `initial`. */
   readonly step: SoloStep | undefined;

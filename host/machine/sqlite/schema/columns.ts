@@ -10,7 +10,7 @@ const MAX_CAUSES = 4;
 const COLUMNS = `SELECT json_group_array(json_array(name, json((SELECT json_group_array(c.name) FROM pragma_table_xinfo(t.name) c))))
   FROM sqlite_master t WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'metalraft_*'`;
 
-/** By table, the names of its columns. */
+/** The names of the columns of each table, by the table's name. */
 export type Columns = ReadonlyMap<string, readonly string[]>;
 
 export function columnsOf(db: Queryable): Columns {

@@ -32,7 +32,7 @@ export function orphanError({ hasAction, parent, table }: Orphans, needsKeysOff:
   );
 }
 
-/** Remembers the orphans that a database has at the time of its construction. */
+/** Remembers the rows that violate a foreign key when it is constructed, to find new ones later. */
 export class OrphanCheck {
   readonly #tables: readonly string[];
   readonly #orphans: readonly Orphans[];
@@ -63,7 +63,7 @@ export class OrphanCheck {
   }
 
   /**
-   * The first orphans that the database did not have before.
+   * The first rows that violate a foreign key now, and did not before.
    * @param now a check that has just been constructed. It saves a search, and tolerates a "foreign key mismatch"
    */
   findNew(now?: OrphanCheck): Orphans | undefined {

@@ -24,7 +24,7 @@ export class Scripts {
   needsKeysOff = false;
   /** The orphans from before the current script; undefined unless this is a migration of a database with foreign keys. */
   check: OrphanCheck | undefined;
-  /** After a refusal, the last script that can share the transaction. */
+  /** The number of the last script that can share this transaction, once a later one was refused. */
   splitAfter: number | undefined;
   /** The SQL of the first script that is left to a later transaction. */
   next: string | undefined;

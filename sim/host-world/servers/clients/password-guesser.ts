@@ -7,7 +7,7 @@ import { Workload, type WorkloadParts } from "./workload.js";
 /** The average ms between two series of guesses. */
 const PAUSE_MS = 4000;
 const MAX_GUESSES = 8;
-/** The throttle's shortest delay, less the drift of a clock, in ms. */
+/** The shortest delay of the login throttle, less the drift of a clock, in ms. */
 const MIN_DELAY_MS = 900;
 
 export class PasswordGuesser extends Workload {

@@ -17,7 +17,7 @@ export interface MemberTask {
   readonly withSnapshots: boolean;
   /** The state is hashed once in this many calls, and at the end of a run. */
   readonly stateInterval: number;
-  /** In an experiment: the places whose reads differ from member to member. */
+  /** The places whose reads differ from member to member, in a replay that looks for a disagreement's cause. */
   readonly varied?: readonly string[] | "all" | undefined;
 }
 
@@ -28,6 +28,6 @@ export interface MemberReport {
   readonly hasCustomStore: boolean;
   /** Whether a call has read the environment, or a module has while it loaded. */
   readonly hasRead: boolean;
-  /** One read of each origin; in an experiment, of each place. */
+  /** The member's reads of its environment: one for each origin or, with `varied`, for each place. */
   readonly reads: readonly Read[];
 }
