@@ -15,7 +15,10 @@ export type SkippedCommands = Readonly<Record<number, number>>;
 
 /** See replica/divergence/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
 export interface ResyncOrder {
-  /** Rises by more than Raft's term with each order that is given in touch with a majority, and with no other. */
+  /**
+   * The order's rank, which is not a Raft term. An order that is given in touch with a majority adds the present Raft
+   * term plus one to the last order's rank, and any other order keeps that rank. Release 1.0.0 stores a Raft term here.
+   */
   readonly term: number;
   readonly number: number;
   readonly from: NodeId;

@@ -107,12 +107,16 @@ export class Resync implements PeerSubscriber {
     const { id, notice, phases, record } = this.context;
     const { from, number } = this.order;
     if (from !== next.from && number >= next.number) {
-      const message = `the resync from member ${from} is dropped, because members that had not heard of it have begun one from member ${next.from}. If that is the wrong source, restore the backup that the resync leaves on member ${from}`;
+      const message =
+        `the resync from member ${from} is dropped, because members that had not heard of it have begun one from ` +
+        `member ${next.from}. If that is the wrong source, restore the backup that the resync leaves on member ${from}`;
       notice({ kind: "resync-changed", message });
     }
     const hadState = record.hasRun ? !record.isDamaged : phases.hasReached("checking");
     if (hadState && !next.unsaved.includes(id)) {
-      const message = `the resync from member ${next.from} leaves out member ${id}, which has joined meanwhile and keeps its own state: run "metalraft resync --from ${next.from}" again`;
+      const message =
+        `the resync from member ${next.from} leaves out member ${id}, which has joined meanwhile and keeps its own ` +
+        `state: run "metalraft resync --from ${next.from}" again`;
       notice({ kind: "resync-changed", message });
     }
   }
@@ -165,13 +169,13 @@ export class Resync implements PeerSubscriber {
     await this.monitor.round();
   }
 
-  /** @param lead the amount by which the new order's term exceeds that of the last order */
-  #give(from: NodeId, equal: readonly NodeId[], lead: number): void {
+  /** @param termIncrease the amount by which the new order's term exceeds that of the last order */
+  #give(from: NodeId, equal: readonly NodeId[], termIncrease: number): void {
     const { id, peers } = this.context;
     const unsaved = [id, ...peers()].sort((one, other) => one - other);
     const differing = unsaved.filter((member) => member !== from && !equal.includes(member));
     const { number, term } = this.order;
-    this.#merge({ term: term + lead, number: number + 1, from, differing, unsaved });
+    this.#merge({ term: term + termIncrease, number: number + 1, from, differing, unsaved });
   }
 
   #expectSource(from: NodeId): void {
@@ -242,7 +246,9 @@ export class Resync implements PeerSubscriber {
         return true;
       }
       if (result === "unwanted" || this.order.from !== from) continue;
-      const message = `member ${id} keeps its state, and any other members copy it, because member ${from} was removed before the resync had copied its state`;
+      const message =
+        `member ${id} keeps its state, and any other members copy it, because member ${from} was removed before the ` +
+        "resync had copied its state";
       notice({ kind: "resync-changed", message });
       this.#give(id, [], 0);
     }

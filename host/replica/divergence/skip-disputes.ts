@@ -15,11 +15,12 @@ export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, sk
   return (
     Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
     Object.entries(skipVerdicts).some(([key, theirs]) =>
-      conflict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
+      verdictsContradict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
     )
   );
 }
 
-export function conflict(one: SkipVerdict, other: SkipVerdict): boolean {
+/** Whether one verdict is "off" and the other "finished". */
+export function verdictsContradict(one: SkipVerdict, other: SkipVerdict): boolean {
   return one !== "open" && other !== "open" && one !== other;
 }

@@ -19,7 +19,7 @@ import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
-import { conflict } from "../divergence/skip-disputes.js";
+import { verdictsContradict } from "../divergence/skip-disputes.js";
 import type { QueuedEntry } from "../state/batches.js";
 import { decodeEntry, isEntry } from "../state/entry.js";
 import { type SkipVerdict, StateNeededError } from "../state/interpreter.js";
@@ -93,7 +93,7 @@ export class SkipAgreement implements PeerSubscriber {
       if (theirs === "off" && stalled?.kind === "command" && stalled.index === index) {
         const message = `member ${peer} skips the command at index ${index}: restart member ${id}, which then skips it too. Give it the same ${SKIP_VARIABLE}`;
         notices.once({ kind: "command-skipped", message });
-      } else if (conflict(own, theirs) && !isResyncing) {
+      } else if (verdictsContradict(own, theirs) && !isResyncing) {
         const [skipping, finishing] = own === "off" ? [id, peer] : [peer, id];
         const hint = `run "metalraft resync --from ${finishing}" to keep its effect, or "metalraft resync --from ${skipping}" to drop it`;
         notices.once({
@@ -135,7 +135,9 @@ export class SkipAgreement implements PeerSubscriber {
     const skipped = Object.entries(skips.all ?? {}).map(([index, seed]) => ({ index: Number(index), seed }));
     for (const { index, seed } of [...rules.inEffect, ...skipped]) {
       if (index > resumedAt || (journal.find({ seedLow: seed }, index) ?? SKIPPED) === SKIPPED) continue;
-      const message = `member ${id} had applied the command at index ${index}, and has since loaded a state that skips it. Its effect is lost, although its caller may have the result`;
+      const message =
+        `member ${id} had applied the command at index ${index}, and has since loaded a state that skips it. ` +
+        "Its effect is lost, although its caller may have the result";
       notices.once({ kind: "command-skipped", message });
     }
   }
