@@ -234,7 +234,7 @@ export class ProgramGuards {
       release: this.#release,
       code: this.edits.status(),
       // The source of a resync has loaded nothing, but its log may not reproduce its state either.
-      resumedAt: Math.max(interpreter.resumedAt, Math.min(record.facts.wrongUpTo ?? 0, interpreter.index)),
+      resumedAt: Math.max(interpreter.resumedAt, Math.min(this.resync.settledAt, interpreter.index)),
       ...this.failedActivations.status(),
       skipped: record.facts.skipped,
       activationFailure: this.bundles?.refusal ?? this.rehearsals.failure?.message,

@@ -41,6 +41,8 @@ export interface Facts extends MemberFacts {
   readonly hasWrongState?: true | undefined;
   /** The outcomes up to here may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
+  /** The peers that have had another outcome since the last resync. Release 1.0.0 does not note them. */
+  readonly differingPeers?: readonly NodeId[];
   /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
   readonly slowCommands?: SkippedCommands | undefined;
   /** The number of the last resync for which this member has tried to save its own state. */

@@ -6,15 +6,16 @@ import type { EditDetector } from "./edit-detector.js";
 
 /** Takes a last snapshot, and seals the state there. A durable store has its state already. */
 export async function saveState(context: ProgramContext, edits: EditDetector): Promise<void> {
-  const { electionTimeout, interpreter, node, queue, runtime, store } = context;
+  const { electionTimeout, interpreter, node, queue, record, runtime, store } = context;
   // The next start copies a state anyway.
   if (isResyncPending(context)) return;
   await catchUp(context);
   // A wrong state is sealed already, and lacks the later entries.
   if (queue.isSealed) return;
   if (store.durability !== undefined || interpreter.versions.isMigratedEarly) return;
-  // A replay may heal a state that went wrong in memory.
-  if (node.isCorrupt && !edits.hasSeenEdit) return interpreter.journal.clear();
+  // A replay may heal a state that went wrong in memory, but must not replace one that a resync has chosen.
+  const isChosen = record.facts.resync?.unsaved.includes(context.id) === true && !isResyncPending(context);
+  if (node.isCorrupt && !edits.hasSeenEdit && !isChosen) return interpreter.journal.clear();
   if (!node.status.running || interpreter.versions.version === 0) return;
   const done = new AbortController();
   queue.sealAtNextSnapshot();

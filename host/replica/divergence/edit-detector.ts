@@ -61,6 +61,7 @@ export class EditDetector implements PeerSubscriber {
   /** A resync makes the differences so far void. Any later one is news. */
   forget(): void {
     for (const each of [this.#differences, this.#edited, this.#reported]) each.clear();
+    this.#keepDifferingPeers([]);
     this.platforms.forgetEarlier();
   }
 
@@ -69,6 +70,17 @@ export class EditDetector implements PeerSubscriber {
     const peers = this.#context.peers();
     for (const each of [this.#compared, this.#differences, this.#edited, this.#reported])
       for (const peer of each.keys()) if (!peers.includes(peer)) each.delete(peer);
+    this.#keepDifferingPeers(this.#differingPeers.filter((peer) => peers.includes(peer)));
+  }
+
+  get #differingPeers(): readonly NodeId[] {
+    return this.#context.record.facts.differingPeers ?? [];
+  }
+
+  /** A write that fails is made up for by the next one. */
+  #keepDifferingPeers(differingPeers: readonly NodeId[]): void {
+    if (String(differingPeers) === String(this.#differingPeers)) return;
+    this.#context.record.update({ differingPeers }).catch(() => undefined);
   }
 
   get hasSeenEdit(): boolean {
@@ -120,7 +132,8 @@ export class EditDetector implements PeerSubscriber {
   polled(peer: NodeId, { next, range }: Poll, { lent, slots, status }: PollResponse): void {
     const { interpreter, machine } = this.#context;
     // A member that misses a borrowed outcome takes a peer's state, which would forestall the operator's choice.
-    if (lent !== undefined && !disputesSkip(this.#context, status)) interpreter.journal.borrow(next, lent);
+    if (lent !== undefined && !this.#differingPeers.includes(peer) && !disputesSkip(this.#context, status))
+      interpreter.journal.borrow(next, lent);
     const isUpgraded = interpreter.versions.bundle === undefined && status.release.version > machine.version;
     if (range !== undefined) this.#compareOutcomes(peer, range, slots, isUpgraded);
   }
@@ -154,6 +167,8 @@ export class EditDetector implements PeerSubscriber {
     this.previous.outcomeDiffers(peer, found.index, evidence);
     if (this.#reported.has(peer) || this.previous.fault !== undefined) return;
     this.#reported.add(peer);
+    // A peer with a wrong `previous` is healed without a resync.
+    if (!isUpgraded) this.#keepDifferingPeers([...new Set(this.#differingPeers).add(peer)]);
     const cause = isUpgraded
       ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}${this.platforms.note()}`
       : this.explain();

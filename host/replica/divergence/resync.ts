@@ -29,6 +29,7 @@ import type { StateReplacement } from "../copying/state-replacement.js";
 import type { ReplicaParts } from "../parts.js";
 import { RIGHTS } from "../standing.js";
 import type { EditDetector } from "./edit-detector.js";
+import { disagreeOnRule } from "./skip-disputes.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
 const MAX_ROUNDS = 3;
@@ -44,6 +45,8 @@ export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
 export class Resync implements PeerSubscriber {
   /** In the state "saving", the source of the copy, and the index at which it was loaded. */
   #copy: { readonly from: NodeId; readonly index: number } | undefined;
+  /** The applied index at which this run last began to follow an order. */
+  #followedAt = 0;
   /** The work in progress: as a member in `unsaved`, and as the leader. */
   #following: Promise<void> | undefined;
   #comparing: Promise<void> | undefined;
@@ -71,6 +74,11 @@ export class Resync implements PeerSubscriber {
   /** Whether this member is saving a copy of the source. A snapshot from a leader, who may be pending, spoils it. */
   get hasCopy(): boolean {
     return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
+  }
+
+  /** The log up to here may not reproduce the state that a resync has chosen, or that has healed a wrong one. */
+  get settledAt(): number {
+    return Math.max(this.#followedAt, this.context.record.facts.wrongUpTo ?? 0);
   }
 
   /** The members whose state is right, while others are pending. Otherwise undefined. */
@@ -198,9 +206,11 @@ export class Resync implements PeerSubscriber {
     let digests: ReadonlyMap<NodeId, string> = new Map();
     for (let round = 0; round < MAX_ROUNDS && responds === true && node.isLeader && !digests.has(from); round++)
       await node.compareStates((found) => (digests = found));
+    const statuses = new Map(this.monitor.statuses());
     const isEqual = (member: NodeId) =>
       digests.get(member) === digests.get(from) &&
       !isResyncPending(this.context, member) &&
+      !disagreeOnRule(statuses.get(member), statuses.get(from)) &&
       !this.edits.haveDiffered(member, from);
     return [...digests.keys()].filter(isEqual);
   }
@@ -209,6 +219,7 @@ export class Resync implements PeerSubscriber {
     const { id, interpreter, notice, queue, record } = this.context;
     while (this.#hasWork) {
       const { from, number } = this.order;
+      this.#followedAt = interpreter.index;
       if (this.#isPending) await queue.exclusively(async () => void (await this.#takeCopy()));
       const index = await this.replacement.dropOldState();
       if (index === undefined) continue;

@@ -20,6 +20,12 @@ export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, sk
   );
 }
 
+/** Whether one member has turned a command off at an entry that the other has finished. No digest shows that. */
+export function disagreeOnRule(one: ProgramStatus | undefined, other: ProgramStatus | undefined): boolean {
+  const verdicts = Object.entries(one?.skipVerdicts ?? {});
+  return verdicts.some(([key, verdict]) => verdictsContradict(verdict, other?.skipVerdicts?.[key] ?? "open"));
+}
+
 /** Whether one verdict is "off" and the other "finished". */
 export function verdictsContradict(one: SkipVerdict, other: SkipVerdict): boolean {
   return one !== "open" && other !== "open" && one !== other;

@@ -122,6 +122,28 @@ describe("resync", () => {
     expect([cluster.told, cluster.failures]).toEqual(["", []]);
   });
 
+  it("can still choose a member that has missed commands while the others, which differ, restarted", async () => {
+    const cluster = await split([22, 24, 24]);
+    await cluster.sleep(1000);
+    await cluster.stop(1);
+    await cluster.command(2, "stamp", true);
+    await cluster.stopAll();
+    for (const id of [2, 3, 1]) await cluster.run(id);
+    await cluster.sleep(2000);
+    await cluster.resync(1);
+    await cluster.expectMended("22,22");
+    expect(cluster.disks.get(1)?.record).toContain('"differingPeers":[]');
+  });
+
+  it("keeps the state of an outvoted source that is stopped before it has saved it", async () => {
+    const cluster = await split([22, 24, 24]);
+    vi.spyOn(cluster.member(1).node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
+    await cluster.resync(1);
+    await cluster.stop(1);
+    await cluster.run(1, 24);
+    await cluster.expectMended("22");
+  });
+
   it("leaves no snapshot of the old state to fall back on", async () => {
     const cluster = await split([22, 24, 24]);
     await cluster.settle(cluster.member(2).node.snapshot());
@@ -290,6 +312,21 @@ describe("a resync that meets another change", () => {
     expect(cluster.told).toContain("the resync from member 3 leaves out member 4");
     await cluster.resync(3);
     await cluster.expectMended("24");
+  });
+
+  it("gives its source's state to a member that joins before the source has saved it", async () => {
+    const [cluster, ledgerOf] = [new Cluster(2), ledgers()];
+    const [{ id, node }] = await cluster.startAll(durableJournal(ledgerOf));
+    await cluster.command(id, "add", "a");
+    ledgerOf(id).lines.unshift("stray");
+    const renew = vi.spyOn(node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
+    await cluster.resync(id);
+    const joining = cluster.open(durableJournal(ledgerOf), 3, { contact: id });
+    await cluster.sleep(2000);
+    renew.mockRestore();
+    await cluster.settle(joining);
+    await cluster.until(() => [...cluster.running.values()].every(({ isReady }) => isReady));
+    expect(await cluster.queryAll("lines")).toEqual(new Array(3).fill(["stray", "a"]));
   });
 
   it("gives all members one state if its source is removed before any has a copy", async () => {

@@ -335,6 +335,18 @@ describe("a member that has finished a command which the others skip", () => {
     expect(cluster.fileOf(3).lines).toEqual(["first", "slow"]);
   });
 
+  it("takes the rule in a resync, although the digests are equal", async () => {
+    const cluster = new Shop(3);
+    const machine = cluster.release(FAULTY, (id) => id !== 3 && never(), { digest: () => "equal" });
+    await cluster.stall(machine);
+    await cluster.crash(3);
+    await cluster.restart(machine, cluster.advice, 1, 2);
+    await cluster.restart(machine, [], 3);
+    expect(await cluster.settle(operationsOf(cluster.member(1)).resync(1, 20_000))).toMatchObject({ differing: [3] });
+    await cluster.until(() => cluster.told.includes("member 3 now has the state"));
+    await expect(cluster.add(3, "later")).rejects.toMatchObject(SKIPPED);
+  });
+
   it("says that the effect is lost if it needs the leader's snapshot", async () => {
     const { cluster, machine } = await dispute();
     await cluster.settle(Promise.all([1, 2].map((id) => cluster.member(id).node.renewSnapshot())));
