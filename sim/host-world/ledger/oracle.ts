@@ -30,6 +30,7 @@ export type Limit =
   | "a member leaves before it has reported its migration"
   | "all members that have passed a migration are lost, which needs a restore"
   | "a member that joins during a roll-out lacks the active code"
+  | "after a dropped entry, a command and its retry both take effect"
   | "a failure of the disk takes the outcome of a keyed command";
 
 /** A member's state after an entry. */
@@ -195,7 +196,10 @@ export class Oracle {
     this.dropped.delete(item);
     if (error !== undefined) return;
     if (this.#denied.has(item)) violate("definite errors", `runs item ${item}, whose command has failed definitely`);
-    if (view.items.indexOf(item) < view.items.length - 1) violate("exactly once", `runs item ${item} a second time`);
+    if (view.items.indexOf(item) < view.items.length - 1) {
+      if (index > this.rewrittenUpTo) violate("exactly once", `runs item ${item} a second time`);
+      else this.meet("after a dropped entry, a command and its retry both take effect");
+    }
     const { number = 0, source } = this.#submissions.get(item) ?? {};
     if (source !== undefined && !this.#results.has(item)) {
       if (number < (this.#latest.get(source) ?? 0)) violate("order", `runs item ${item} after a later call's`);
