@@ -32,6 +32,8 @@ const NEXT: Readonly<Record<State, readonly State[]>> = {
 
 /** The longest pause after a failed snapshot, in election timeouts. */
 const MAX_BACKOFF = 16;
+/** The longest pause after a failed snapshot for which nothing waits. Each attempt may fill the disk again. */
+const MAX_BACKGROUND_BACKOFF = 1024;
 
 export interface WrongState {
   /** It follows "because" in the notice. */
@@ -123,9 +125,16 @@ export class StateReplacement {
     return index;
   }
 
-  /** For a state that the log cannot rebuild. The node emits a notice if the snapshot fails. */
-  async snapshotSoon(): Promise<void> {
-    await this.#saving(() => this.context.node.snapshot());
+  /**
+   * For a state that the log cannot rebuild. Resolves after the first attempt. If that fails, the node emits a notice,
+   * and further attempts follow.
+   * @param backoff the election timeouts until the next attempt
+   */
+  async snapshotSoon(backoff = 1): Promise<void> {
+    const { electionTimeout, node, runtime, signal } = this.context;
+    if ((await this.#saving(() => node.snapshot())) !== undefined || signal.aborted) return;
+    const retry = () => this.snapshotSoon(Math.min(2 * backoff, MAX_BACKGROUND_BACKOFF));
+    void sleep(runtime, backoff * electionTimeout, signal).then(retry);
   }
 
   async #copying<Result>(

@@ -36,8 +36,9 @@ export class FailedActivations implements PeerSubscriber {
   ) {}
 
   /**
-   * Takes over a peer's results for activations that this member's state has not reached. It must pass over a cancelled one, also
-   * after a restart. While it is copying, it gives up a failed one too: its sources send nothing until they have its result.
+   * Takes over a peer's results for activations that this member's state has not reached. It must pass over a
+   * cancelled one, also after a restart. While it is copying, it gives up a failed one too: its sources send nothing
+   * until they have its result.
    */
   learn(_: NodeId, { failedActivations = {} }: ProgramStatus): void {
     const { interpreter, record } = this.context;
@@ -125,12 +126,13 @@ export class FailedActivations implements PeerSubscriber {
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
-    const { electionTimeout, heartbeat, notices, peers, record, runtime, signal } = this.context;
+    const { electionTimeout, heartbeat, node, notices, peers, record, runtime, signal } = this.context;
     const failureOf = (status: Pick<ProgramStatus, "failedActivations"> | undefined) =>
       status?.failedActivations?.[error.index];
     const noticeAt = runtime.now() + electionTimeout;
     for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-      const members = peers();
+      // The next leader may take back a removal that is not committed.
+      const [members, { changePending }] = [peers(), node.status];
       const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
       if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
       if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) {
@@ -138,6 +140,7 @@ export class FailedActivations implements PeerSubscriber {
         return false;
       }
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
+      if (awaited.length === 0 && changePending) continue;
       if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
       const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;

@@ -47,8 +47,9 @@ export class MissingNames {
   }
 
   async #checkPrevious(name: string): Promise<void> {
-    const { id, interpreter, notice } = this.context;
-    if (this.fault !== undefined || interpreter.isAhead) return;
+    const { id, interpreter, machine, notice } = this.context;
+    // The activation may have come between the call and this check.
+    if (this.fault !== undefined || interpreter.isAhead || !interpreter.versions.migratesTo(machine.version)) return;
     this.#created ??= await this.#tryMigration();
     const needed = this.#created.filter(({ column, table }) => (column ?? table).toLowerCase() === name);
     if (needed.length === 0) return;

@@ -211,11 +211,13 @@ export class Upgrades implements LeaderDuties {
     const { version } = this.#release;
     if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
       return this.#activate(this.#release, signal);
-    const index = this.#slowRehearsal ?? node.status.lastIndex;
+    // Another leader may have shortened the log since the last attempt.
+    const index = Math.min(this.#slowRehearsal ?? Number.POSITIVE_INFINITY, node.status.lastIndex);
     const attempt = async () => {
       const verdict = await this.#options.rehearsals.attempt({ version, index }, signal);
       this.#slowRehearsal = verdict === "behind" ? index : undefined;
-      if (verdict === "passed") await this.#activate(this.#release, signal);
+      // A member may have joined, gone back or fallen silent during the rehearsal.
+      if (verdict === "passed" && this.#canActivate()) await this.#activate(this.#release, signal);
     };
     await (this.#slowRehearsal === undefined ? this.#within({ name: "rehearsing" }, signal, attempt) : attempt());
   }
@@ -229,9 +231,11 @@ export class Upgrades implements LeaderDuties {
   }
 
   #canActivate(): boolean {
-    if (supports(this.#context.interpreter.versions.active, this.#release)) return false;
+    const { active } = this.#context.interpreter.versions;
+    if (supports(active, this.#release)) return false;
     const isBackingOff = this.#options.monitor.statuses().some(([, status]) => status?.cannotMigrate === true);
-    return !isBackingOff && !this.#isBarred(this.#release) && this.#awaited(this.#release).length === 0;
+    if (isBackingOff && this.#release.version !== active.version) return false;
+    return !this.#isBarred(this.#release) && this.#awaited(this.#release).length === 0;
   }
 
   /** Whether members are known to differ. After the activation of a version, they could not go back to the program that is right. */

@@ -177,6 +177,7 @@ it("an activation that a peer has passed stands after that peer's removal", asyn
   ]);
   const context = {
     record: { facts, update: async (change: object) => Object.assign(facts, change) },
+    node: { status: { changePending: false } },
     peers: () => [...statuses.keys()],
     interpreter: { skipActivation: () => expect.unreachable() },
     runtime: { now: () => 0 },
