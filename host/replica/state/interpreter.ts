@@ -398,13 +398,15 @@ export class Interpreter {
   }
 
   /**
-   * The entries that a loaded state covers are never applied in this run. So this function replaces everything that follows from them:
+   * The entries that a loaded state covers are never applied in this run. So this function replaces everything that
+   * follows from them:
    *
-   *   the machine's state, the version, the bundle        `Versions.load`, and {@link #restoreStore} for the indexes of the store
-   *   the time, the identity, the sessions, the keys      the head, and the frames after it
-   *   the skipped commands and the rules                  the head. They also go into the record
-   *   the cancelled activations                           the source's status, before the store changes (copying/state-transfer.ts)
-   *   calls in flight, live queries, timers, outboxes     their owners are told
+   *   the machine's state, the version, the bundle      `Versions.load`; {@link #restoreStore} for the store's indexes
+   *   the time, the identity, the sessions, the keys    the head, and the frames after it
+   *   the skipped commands and the rules                the head. They also go into the record
+   *   the cancelled activations                         the source's status, before the store changes
+   *                                                     (copying/state-transfer.ts)
+   *   calls in flight, live queries, timers, outboxes   their owners are told
    */
   async #load(head: SnapshotHead, rest: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
     const { format, skipRules = [] } = head;

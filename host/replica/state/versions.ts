@@ -29,8 +29,8 @@ export interface MachineVersion {
   /** In a member's description: the digests of its migrations, unless a bundle pins them. */
   readonly migrations?: Migrations;
   /**
-   * In an activation: its scripts of `migrations` run one by one. In a snapshot: the log has had such an activation. In a member's
-   * description: the member can apply one, which 1.0.0 cannot.
+   * In an activation: its scripts of `migrations` run one by one. In a snapshot: the log has had such an activation.
+   * In a member's description: the member can apply one, which 1.0.0 cannot.
    */
   readonly isStepwise?: true;
 }
