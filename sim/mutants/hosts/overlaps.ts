@@ -12,8 +12,57 @@ const ACTIVATIONS = {
   tests: ["tests/host/replica/upgrades/failed-activations.test.ts"],
 };
 const REHEARSALS = { ...ACTIVATIONS, file: "host/replica/upgrades/rehearsals.ts" };
+const UPGRADES = {
+  file: "host/replica/upgrades/upgrades.ts",
+  tests: ["tests/host/replica/upgrades/activations.test.ts"],
+};
 
 export const OVERLAP_MUTANTS: readonly HostMutant[] = [
+  {
+    ...UPGRADES,
+    name: "overlap-activation-trusts-old-statuses",
+    rule: "After a rehearsal, the leader checks again that all members are ready for the activation.",
+    text: '"passed" && this.#canActivate()',
+    instead: '"passed"',
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-awaits-dropped-entries",
+    rule: "A rehearsal needs no entry that the leader's log has lost.",
+    text: "this.#slowRehearsal ?? Number.POSITIVE_INFINITY, node",
+    instead: "this.#slowRehearsal ?? node",
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-of-commands-awaits-a-migration",
+    rule: "A failed migration bars only the activation of another version.",
+    text: " && this.#release.version !== active.version",
+    instead: "",
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-trusts-a-pending-removal",
+    rule: "A member cancels no activation while a change of the members is uncommitted.",
+    file: ACTIVATIONS.file,
+    text: "awaited.length === 0 && changePending",
+    instead: "awaited.length < 0 && changePending",
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-inherits-a-missing-name",
+    rule: "A call of previous that has failed says nothing against the version that follows.",
+    file: "host/replica/upgrades/missing-names.ts",
+    text: " || !interpreter.versions.migratesTo(machine.version)",
+    instead: "",
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-copy-stays-unsaved",
+    rule: "The snapshot of a state that the log cannot rebuild is retried.",
+    file: "host/replica/copying/state-replacement.ts",
+    text: ".then(retry)",
+    instead: ".then(() => retry)",
+  },
   {
     ...ACTIVATIONS,
     name: "overlap-failure-needs-a-rehearsal",
