@@ -49,6 +49,8 @@ interface Response {
   readonly error?: string;
   /** From a member that does not lead: the one to ask. */
   readonly leader?: Member;
+  /** Why this member has held its own request back. Never sent. */
+  readonly obstacle?: string;
 }
 
 export interface ChangeLimits {
@@ -154,19 +156,19 @@ export class MemberChanges {
 
   /** Resolves when the removal of this replica is committed. */
   async leave(limits: ChangeLimits): Promise<void> {
-    const { heartbeat, id, node, runtime, signal } = this.#context;
+    const { id, node } = this.#context;
     const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
     if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
-    for (const end = runtime.now() + limits.timeout; await this.states.hasOnlyState(); ) {
-      await sleep(runtime, heartbeat, signal);
-      if (runtime.now() < end && !signal.aborted && limits.signal?.aborted !== true) continue;
-      throw new BadChangeError(`member ${id} cannot leave until another has copied its state: wait until one is ready`);
-    }
+    // Each attempt checks anew, because the other members with a state may leave meanwhile.
+    const unlessNeeded = async <Result>(remove: () => Promise<Result>) =>
+      (await this.states.hasOnlyState())
+        ? { obstacle: "no other member that responds has copied its state" }
+        : await remove();
     await this.#pursue("leave", other, limits, async (peer, base) => {
       // A leader removes itself. Two that first handed over could pass the leadership back and forth for ever.
-      const response = await (node.isLeader
-        ? this.#asLeader(() => this.#remove(id))
-        : ask<Response>(this.#context, peer, RequestKind.LEAVE, { base }));
+      const response: Response | undefined = await (node.isLeader
+        ? this.#asLeader(() => unlessNeeded(() => this.#remove(id)))
+        : unlessNeeded(() => ask<Response>(this.#context, peer, RequestKind.LEAVE, { base })));
       return response?.isDone === true || response;
     });
   }
@@ -193,8 +195,8 @@ export class MemberChanges {
       if (this.#context.signal.aborted)
         throw new StoppedError(`the replica has stopped: it may or may not ${verb}`, false);
       if (signal?.aborted === true || runtime.now() >= deadline) {
-        const reason =
-          signal?.aborted === true ? "the signal was aborted" : `no leader has agreed within ${timeout} ms`;
+        const obstacle = response?.obstacle ?? `no leader has agreed within ${timeout} ms`;
+        const reason = signal?.aborted === true ? "the signal was aborted" : obstacle;
         throw new OutcomeUnknownError(`${reason}: member ${id} may or may not ${verb}. Try again to complete it`, {
           cause: signal?.reason,
         });

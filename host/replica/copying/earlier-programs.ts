@@ -4,7 +4,7 @@ import { sleep } from "../../base/runtime.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { appliedFromLog } from "../cluster/store-position.js";
-import type { ProgramContext } from "../context.js";
+import { isResyncPending, type ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { StateReplacement } from "./state-replacement.js";
 
@@ -69,13 +69,14 @@ export class EarlierPrograms {
     return queue.isStreaming && !queue.isReading && runtime.now() - this.#joinSnapshot.since > electionTimeout;
   }
 
-  /** Whether all peers lack a state, and the log may not reproduce this member's. A member becomes a voter before it has its copy. */
+  /** Whether no peer is known to have this member's state. A member becomes a voter before it has its copy. */
   async hasOnlyState(): Promise<boolean> {
     const { interpreter, peers, standing } = this.context;
-    if (interpreter.resumedAt === 0 || standing().sendsState === "never") return false;
-    if (peers().some((peer) => hasState(this.monitor.statusOf(peer)))) return false;
-    const statuses = await Promise.all(peers().map((peer) => this.monitor.poll(peer)));
-    return !statuses.some(hasState) && statuses.some((status) => status !== undefined);
+    const isShared = () =>
+      peers().some((peer) => hasState(this.monitor.statusOf(peer)) && !isResyncPending(this.context, peer));
+    if (interpreter.versions.version === 0 || standing().sendsState === "never" || isShared()) return false;
+    await this.monitor.round();
+    return !isShared();
   }
 
   /** A member without a state takes a peer's, in place of the log before that peer's last restart. It never gives up while a peer has one. */
@@ -117,9 +118,10 @@ export class EarlierPrograms {
   }
 }
 
-/** Release 0.2.0 does not tell. */
+/** A starting member may have only an old snapshot, and still need its copy. Release 0.2.0 does not tell. */
 function hasState(status: ProgramStatus | undefined): boolean {
-  return status !== undefined && status.stateIndex !== 0 && status.standing !== "copying";
+  if (status === undefined || status.stateIndex === 0) return false;
+  return status.standing !== "copying" && status.standing !== "starting";
 }
 
 /** The index up to which a new member must not run the log itself, as far as one peer knows. */

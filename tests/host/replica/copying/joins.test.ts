@@ -5,6 +5,7 @@ import { sleep } from "../../../../host/base/runtime.js";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { defineMachine, type Machine, MemorySnapshotStore, type Replica } from "../../../../host/index.js";
 import { StateTransfer } from "../../../../host/replica/copying/state-transfer.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { journal } from "../machines.js";
 import { Bundled } from "../upgrades/bundled.js";
 import { Copies, type Store } from "./copies.js";
@@ -78,6 +79,16 @@ describe("a new member with edited code does not replay the log", () => {
     expect(await cluster.linesOf(2)).toEqual(["first"]);
   });
 
+  it("on the word of another new member, which has only the leader's old snapshot", async () => {
+    const { cluster } = await joinInVain(true);
+    await cluster.start(edited(cluster), 3, { contact: 1 });
+    await cluster.crash(1, 2, 3);
+    for (const id of [2, 3]) await cluster.start(edited(cluster), id, { contact: 1 });
+    await cluster.sleep(2000);
+    await cluster.start(cluster.shop(), 1);
+    expect([await cluster.linesOf(2), await cluster.linesOf(3)]).toEqual([["first"], ["first"]]);
+  });
+
   it("because the only member with a state leaves", async () => {
     const { cluster, source } = await joinInVain(false);
     await expect(cluster.settle(cluster.member(1).leave({ timeout: 1000 }))).rejects.toThrow("has copied its state");
@@ -85,6 +96,42 @@ describe("a new member with edited code does not replay the log", () => {
     await cluster.settle(cluster.member(1).leave());
     expect(await cluster.linesOf(2)).toEqual(["first"]);
   });
+
+  it.each(["no", "an old"])("because its source leaves while it is down, with %s snapshot", async (kind) => {
+    const { cluster, source } = await joinInVain(kind !== "no");
+    await cluster.crash(2);
+    const leaving = cluster.member(1).leave();
+    await cluster.sleep(1000);
+    await cluster.start(edited(cluster), 2, { contact: 1 });
+    await cluster.sleep(2000);
+    source.isBusy = false;
+    await cluster.settle(leaving);
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+  });
+
+  it("because both members with a state leave at once", async () => {
+    const cluster = new Copies(2);
+    const snapshot = () => expect.unreachable("the database is busy");
+    await cluster.found(cluster.shop(), cluster.shop({ snapshot }));
+    await cluster.start(edited(cluster), 3, { contact: 1 });
+    const leaving = cluster.ids.map((id) => cluster.member(id).leave({ timeout: 2000 }));
+    const results = await cluster.settle(Promise.allSettled(leaving));
+    expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
+  });
+});
+
+it("the source of a resync leaves only when its state is copied", async () => {
+  const cluster = new Copies(2);
+  const add = ({ added, id }: Store) => void added.push(`of member ${id}`);
+  async function* snapshot({ file }: Store) {
+    await cluster.wait(1500);
+    yield Buffer.from(JSON.stringify(file));
+  }
+  await cluster.startAll(cluster.shop({ commands: { add }, snapshot }));
+  await cluster.command(1, "add");
+  await cluster.settle((cluster.member(1) as unknown as RunningReplica).operations.resync(1, 5000));
+  await cluster.settle(cluster.member(1).leave());
+  expect(await cluster.linesOf(2)).toEqual(["of member 1"]);
 });
 
 it("a new member passes over a cancelled activation after a crash before its first snapshot", async () => {
