@@ -67,7 +67,7 @@ interface StateSource {
 
 export class MemberChanges {
   /** Whether this successor has started as a voter, and does not know yet that it will stay one. */
-  isUnconfirmed = false;
+  #isUnconfirmed = false;
   readonly #context: ProgramContext;
   readonly #versions: Versions;
 
@@ -93,6 +93,11 @@ export class MemberChanges {
 
   get isVoter(): boolean {
     return (this.#context.node.roles() & MemberRole.VOTER) !== 0;
+  }
+
+  /** Whether this successor has started as a voter, and a leader has dropped its promotion since. */
+  get hasLostPromotion(): boolean {
+    return this.#isUnconfirmed && !this.isVoter;
   }
 
   /**
@@ -126,7 +131,7 @@ export class MemberChanges {
    */
   async confirmPromotion(request: JoinRequest): Promise<void> {
     const { heartbeat, node, runtime, signal } = this.#context;
-    this.isUnconfirmed = true;
+    this.#isUnconfirmed = true;
     for (let base: Guard["base"]; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
       const { changePending, leader } = node.status;
       if (changePending) continue;
@@ -134,7 +139,7 @@ export class MemberChanges {
       if (leader === 0) continue;
       base = (await ask<Response>(this.#context, leader, RequestKind.JOIN, { ...request, base }))?.base ?? base;
     }
-    this.isUnconfirmed = false;
+    this.#isUnconfirmed = false;
   }
 
   /** A member that has joined knows only its contact's address. If all members have moved, that one leads to the others. */

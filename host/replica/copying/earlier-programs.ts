@@ -1,5 +1,16 @@
-/** The log before a member's last restart may have run with other code. These steps keep a new or returning member from running it differently. */
+/**
+ * The log before a member's last restart may have run with other code. These steps keep a new or returning member from
+ * running it differently.
+ *
+ *   state     the member
+ *   new       has joined, and has no outcomes that would check a replay. So it takes a state, even as the leader
+ *   emptied   has a log and an empty durable store. It takes a state, unless it leads
+ *   waiting   was new or emptied, and has found no peer that sends it a state
+ *   joined    was new, and may now run the log
+ *   resumed   was not new, and may run the log
+ */
 
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
@@ -8,12 +19,20 @@ import { isResyncPending, type ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { StateReplacement } from "./state-replacement.js";
 
+type State = "new" | "emptied" | "waiting" | "joined" | "resumed";
+
+const NEXT: Readonly<Record<State, readonly State[]>> = {
+  new: ["emptied", "waiting", "joined", "resumed"],
+  emptied: ["waiting", "resumed"],
+  waiting: ["waiting", "joined", "resumed"],
+  joined: [],
+  resumed: [],
+};
+
 export class EarlierPrograms {
-  /** Why this member applies nothing; undefined unless it has found no peer that sends it a state. */
-  fault: string | undefined;
-  /** This member has joined, and has run nothing itself. So it has no outcomes that would check a replay, and copies even as the leader. */
-  #isNew: boolean;
-  readonly #hasEmptyStore: boolean;
+  #state: State;
+  /** The first state of this run, unless the member is new. */
+  readonly #stateOnReturn: "emptied" | "resumed";
   /** The snapshot for new members, with the time at which it was requested. */
   #joinSnapshot: "none" | { readonly since: number } | "ended" = "none";
 
@@ -30,16 +49,23 @@ export class EarlierPrograms {
     const isDurable = store.durability !== undefined;
     // The last run may have ended after the leader's snapshot, and before the copy.
     const lastApplied = isDurable ? appliedFromLog(record, storedIndex) : journal.last;
-    this.#isNew = joins && (!hasLog || lastApplied === 0);
-    this.#hasEmptyStore = hasLog && isDurable && storedIndex === 0;
+    this.#stateOnReturn = hasLog && isDurable && storedIndex === 0 ? "emptied" : "resumed";
+    this.#state = joins && (!hasLog || lastApplied === 0) ? "new" : this.#stateOnReturn;
+  }
+
+  /** Why this member applies nothing; undefined unless it is waiting. */
+  get fault(): string | undefined {
+    if (this.#state !== "waiting") return undefined;
+    return `member ${this.context.id} waits for a member that can send its state`;
   }
 
   /** Runs in the machine's queue, before the first entry. */
   prepareReplay(): Promise<void> {
     const { interpreter, record } = this.context;
     const { joinedAt = Number.POSITIVE_INFINITY } = record.facts;
-    if (Math.max(interpreter.index, interpreter.storedIndex) >= joinedAt) this.#isNew = false;
-    return this.#isNew || this.#hasEmptyStore ? this.#takeState() : this.#borrowOutcomes();
+    const hasJoined = Math.max(interpreter.index, interpreter.storedIndex) >= joinedAt;
+    if (this.#state === "new" && hasJoined) this.#enter(this.#stateOnReturn);
+    return this.#state === "resumed" ? this.#borrowOutcomes() : this.#takeState();
   }
 
   /** Call this when the member has caught up. Members that still counted as new at a later start could wait for each other. */
@@ -47,7 +73,8 @@ export class EarlierPrograms {
     const { interpreter, record, signal } = this.context;
     // A stop also ends the wait for the machine's queue.
     if (!this.joins || signal.aborted || record.facts.joinedAt !== undefined) return;
-    record.update({ joinedAt: this.#isNew ? interpreter.resumedAt : 0 }).catch(() => undefined);
+    const wasNew = this.#state === "new" || this.#state === "joined";
+    record.update({ joinedAt: wasNew ? interpreter.resumedAt : 0 }).catch(() => undefined);
   }
 
   /**
@@ -81,21 +108,27 @@ export class EarlierPrograms {
 
   /** A member without a state takes a peer's, in place of the log before that peer's last restart. It never gives up while a peer has one. */
   async #takeState(): Promise<void> {
-    const { heartbeat, id, interpreter, node, notices, runtime, signal } = this.context;
-    for (; this.#isNew || !node.isLeader; await sleep(runtime, heartbeat, signal)) {
+    const { heartbeat, interpreter, node, notices, runtime, signal } = this.context;
+    const isNew = this.#state === "new";
+    for (; isNew || !node.isLeader; await sleep(runtime, heartbeat, signal)) {
       if (signal.aborted) throw new StateNeededError("this member has no state yet", "start it again");
       const statuses = await this.#pollSources();
       const index = Math.max(0, ...statuses.map(replayStartOf));
       const isSettled = statuses.some(hasState) || !statuses.includes(undefined);
       const mustCopy = index > Math.max(interpreter.index, interpreter.storedIndex);
       if (mustCopy ? await this.replacement.replace(index) : isSettled) break;
-      this.fault = `member ${id} waits for a member that can send its state`;
+      this.#enter("waiting");
       const hint =
         "start the others, or remove those that are lost. " +
         "If an activation waits for this member, remove it, and join again afterwards";
       if (!signal.aborted) notices.once({ kind: "state-needed", message: `${this.fault}: ${hint}` });
     }
-    this.fault = undefined;
+    this.#enter(isNew ? "joined" : "resumed");
+  }
+
+  #enter(next: State): void {
+    invariant(NEXT[this.#state].includes(next), `a member that is ${this.#state} may become ${next}`);
+    this.#state = next;
   }
 
   /** The leader's status or, if the leader has no state either, those of all peers. */

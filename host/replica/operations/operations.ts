@@ -40,7 +40,7 @@ export class Operations {
     readonly parts: ReplicaParts,
     private readonly guards: ProgramGuards,
     private readonly snapshots: PinnedSnapshots,
-    private readonly membership: Pick<MemberChanges, "isUnconfirmed" | "isVoter">,
+    private readonly membership: Pick<MemberChanges, "hasLostPromotion">,
   ) {
     this.machine = context.machine;
     this.calls = new CallMonitor(context.runtime);
@@ -98,7 +98,7 @@ export class Operations {
   checkReadiness(): string | undefined {
     const { isReady, name, reason } = this.standing;
     if (this.hasStopped) return "the replica has stopped";
-    if (isReady && this.membership.isUnconfirmed && !this.membership.isVoter) return NO_VOTER_YET;
+    if (isReady && this.membership.hasLostPromotion) return NO_VOTER_YET;
     // During a start, the node's reason is more exact. Its limit on the lag is turned off, because that would make all members of an
     // overloaded cluster unready.
     if (isReady || name === "starting") return checkReadiness(this.context.node, isReady, Number.POSITIVE_INFINITY);

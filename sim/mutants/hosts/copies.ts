@@ -36,7 +36,7 @@ const JOINS: readonly Row[] = [
   ["is-forgotten-in-a-crash", "A member that has run nothing since it joined still needs its copy.", "between the leader's snapshot",
     PROGRAMS, "!hasLog || lastApplied === 0", "!hasLog"],
   ["is-spared-a-leader", "A new member copies a state even as the leader.", "is elected before",
-    PROGRAMS, "this.#isNew || !node.isLeader", "!node.isLeader"],
+    PROGRAMS, "isNew || !node.isLeader", "!node.isLeader"],
   ["is-never-complete", "A member that has caught up once is no longer new.", "joined earlier",
     PROGRAMS, ">= joinedAt", "< 0"],
   ["is-completed-by-a-stop", "A member that stops before its copy is still new.", "between the leader's snapshot",
@@ -58,7 +58,7 @@ const JOINS: readonly Row[] = [
   ["leaves-a-successor-a-learner", "A successor trusts only a promotion that is committed.", "promotion is dropped",
     MEMBERSHIP, "if (changePending) continue;", ""],
   ["makes-a-learner-ready", "A successor that has lost its promotion is not ready.", "promotion is dropped",
-    MEMBERSHIP, "this.isUnconfirmed = true;", ""],
+    MEMBERSHIP, "this.#isUnconfirmed = true;", ""],
   ["is-refused-by-a-stale-leader", "A leader refuses a program only once it knows the active one.", "still replaying",
     MEMBERSHIP, 'phases.hasReached("checking")', "true"],
 ];
