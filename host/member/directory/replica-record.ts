@@ -53,7 +53,7 @@ export interface Facts extends MemberFacts {
   readonly intactIndex?: number | undefined;
   /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
   readonly copiedIndex?: number;
-  /** A member that has joined may run the log on any state that has this index (replica/copying/earlier-programs.ts). */
+  /** A joined member may run the log on any state that has this index (replica/copying/earlier-programs.ts). */
   readonly joinedAt?: number;
   readonly bundles?: BundleFacts | undefined;
 }

@@ -126,8 +126,9 @@ export class MemberChanges {
   }
 
   /**
-   * For a successor that is a voter by its own log. That entry may be uncommitted, and the next leader may drop it. No leader promotes a
-   * successor by itself, so this one then asks again. The start does not wait for that, because it needs no leader.
+   * For a successor that is a voter by its own log. That entry may be uncommitted, and the next leader may drop it.
+   * No leader promotes a successor by itself, so this one then asks again. The start does not wait for that, because it
+   * needs no leader.
    */
   async confirmPromotion(request: JoinRequest): Promise<void> {
     const { heartbeat, node, runtime, signal } = this.#context;

@@ -56,14 +56,15 @@ export function appliedFromLog(record: ReplicaRecord, storedIndex: number): numb
 }
 
 /**
- * Call this before a copy replaces the store. It waits until the whole record is durable, because the next start needs the record to
- * pass over the entries that the copy covers.
+ * Call this before a copy replaces the store. It waits until the whole record is durable, because the next start needs
+ * the record to pass over the entries that the copy covers.
  * @throws {StateNeededError} if the replica stops first
  */
 export async function recordCopiedStore(context: ProgramContext, index: number): Promise<void> {
   const { heartbeat, id, notices, record, runtime, signal } = context;
   const report = (error: unknown) => {
-    const message = `member ${id} cannot write ${record.name} before it replaces its state, and tries again: ${reasonOf(error)}`;
+    const problem = `member ${id} cannot write ${record.name} before it replaces its state`;
+    const message = `${problem}, and tries again: ${reasonOf(error)}`;
     notices.throttled("copied store", runtime.now(), () => ({ kind: "state-needed", message }));
     return false;
   };

@@ -68,7 +68,7 @@ export class EarlierPrograms {
     return this.#state === "resumed" ? this.#borrowOutcomes() : this.#takeState();
   }
 
-  /** Call this when the member has caught up. Members that still counted as new at a later start could wait for each other. */
+  /** Call this when the member has caught up. Members that stayed new could wait for each other at a later start. */
   noteJoin(): void {
     const { interpreter, record, signal } = this.context;
     // A stop also ends the wait for the machine's queue.
@@ -106,7 +106,7 @@ export class EarlierPrograms {
     return !isShared();
   }
 
-  /** A member without a state takes a peer's, in place of the log before that peer's last restart. It never gives up while a peer has one. */
+  /** Takes a peer's state in place of the log before that peer's last restart. Never gives up while a peer has one. */
   async #takeState(): Promise<void> {
     const { heartbeat, interpreter, node, notices, runtime, signal } = this.context;
     const isNew = this.#state === "new";

@@ -19,7 +19,10 @@ import { isResyncSource, type ProgramContext } from "../context.js";
 const PIECE_BYTES = 256 << 10;
 /** Election timeouts without a message after which either side gives a transfer up. */
 const MAX_SILENCE = 4;
-/** Election timeouts for which the receiver at first keeps a transfer alive while its store reads nothing. The sender's commands may be waiting. */
+/**
+ * Election timeouts for which the receiver at first keeps a transfer alive while its store reads nothing. The sender's
+ * commands may be waiting.
+ */
 const FIRST_PATIENCE = 30;
 
 interface Request {
@@ -44,11 +47,11 @@ export class StateTransfer {
   readonly #context: ProgramContext;
   readonly #outgoing = new Map<NodeId, Outgoing>();
   readonly #monitor: PeerMonitor;
-  /** By peer, the transfer that was dropped last. A late request must not begin it again, with the pieces of another state. */
+  /** By peer, the last dropped transfer. A late request must not begin it again, with the pieces of another state. */
   readonly #dropped = new Map<NodeId, number>();
   /** After a failed snapshot, no transfer begins until this time. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
-  /** Doubles each time that it runs out, so a slow store gets its copy in the end, and one that hangs releases the sender. */
+  /** Doubles when it runs out, so a slow store gets its copy in the end, and one that hangs releases the sender. */
   #patience = FIRST_PATIENCE;
 
   constructor(context: ProgramContext, monitor: PeerMonitor) {
