@@ -49,7 +49,7 @@ interface Response {
   readonly error?: string;
   /** From a member that does not lead: the one to ask. */
   readonly leader?: Member;
-  /** Why this member has held its own request back. Never sent. */
+  /** What holds the request up for now. If the time runs out, the error names it. */
   readonly obstacle?: string;
 }
 
@@ -249,8 +249,12 @@ export class MemberChanges {
       return { error: `there is no member ${replaces} to replace: the members are ${members.join(", ")}` };
     }
     const error = this.#versions.checkJoin(release);
-    // After a restart, the version is that of an earlier entry until the machine has caught up.
-    if (error !== undefined) return phases.hasReached("checking") ? { error } : {};
+    if (error !== undefined) {
+      // After a restart, the version is that of an earlier entry until the machine has caught up. After a failed
+      // migration, it may never catch up without this very member.
+      const obstacle = `the leader is still replaying its log, and so far ${error}`;
+      return phases.hasReached("checking") ? { error } : { obstacle };
+    }
     const other = node
       .members()
       .find((member) => member.address === address && address !== "" && member.id !== replaces);

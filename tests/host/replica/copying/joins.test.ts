@@ -227,7 +227,7 @@ describe("members that have joined earlier", () => {
   });
 });
 
-it("a leader that is still replaying its log refuses no member for its bundle", async () => {
+it("a leader that is still replaying its log refuses no member for its bundle, but names its doubt", async () => {
   const cluster = new Bundled(2);
   const earlier = { ...journal, bundle: "a" } as Machine;
   const active = { ...earlier, bundle: "b" };
@@ -236,8 +236,11 @@ it("a leader that is still replaying its log refuses no member for its bundle", 
   await cluster.startAll(active);
   await cluster.until(() => cluster.told.includes("has activated bundle b"));
   await cluster.crash(1, 2);
-  const load = () => sleep(cluster.runtime, 2000).then(() => earlier);
+  const load = () => sleep(cluster.runtime, 3000).then(() => earlier);
   const bundles = { digests: ["a", "b"], load, remove() {} };
   await cluster.settle(Promise.all(cluster.ids.map((id) => cluster.open(active, id, { bundles }))));
+  await expect(cluster.start(active, 4, { contact: 1, timeout: 1500 })).rejects.toThrow(
+    "the leader is still replaying its log, and so far the cluster runs",
+  );
   expect((await cluster.start(active, 3, { contact: 1 })).members).toHaveLength(3);
 });
