@@ -356,6 +356,7 @@ export class LedgerHost extends ReplicaHost {
   #followJoinersError(message: string): boolean {
     const isAsked = (code: LedgerCode) => {
       const digest = digestOf(code);
+      if (message.includes(`so far the cluster runs bundle ${digest},`)) return true;
       if (digest !== undefined) return !this.kept.has(digest) && message.includes(`${digest}, which this member lacks`);
       return code.version > this.running.version && message.includes(`the cluster runs version ${code.version} `);
     };

@@ -32,7 +32,7 @@ export interface LedgerSettings extends WorldSettings {
 }
 
 /** The faults that may take a write from a file which is never synced. */
-export const WRITE_FAULTS = [
+const WRITE_FAULTS = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "emfile"] as const),
 ];
 /** The faults that may prevent the snapshot of a clean stop. */
@@ -119,4 +119,9 @@ function drawAimedFaults(random: Random, task: HostFault): Map<HostFault, number
   // The steps of a second task are disturbed too.
   if (random.oneIn(3)) faults.set(task === "membership" ? "migration" : "membership", 10);
   return faults.set(task, 10);
+}
+
+/** Whether a run has any of {@link WRITE_FAULTS}. */
+export function mayLoseWrites({ faults }: WorldSettings): boolean {
+  return WRITE_FAULTS.some((fault) => faults.has(fault));
 }

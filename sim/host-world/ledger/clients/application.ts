@@ -10,7 +10,7 @@ import { PROCESS_ENDED } from "../faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { withParity } from "../machine.js";
 import type { Oracle } from "../oracle.js";
-import { WRITE_FAULTS } from "../settings.js";
+import { mayLoseWrites } from "../settings.js";
 import { before } from "../steps.js";
 
 const OUTBOX = { pending: "pending", done: "sent", failed: "failed", concurrency: 3, timeout: 400 };
@@ -150,8 +150,8 @@ export class Application {
   /** The end of a term has aborted a `send`. A clean stop of a sound leader must wait for it, unless the disk fails. */
   #cutShort(run: Run, id: number): void {
     const { host, replica } = run;
-    const { faults, replicas } = this.world.settings;
-    const mayFail = replicas.isAimed === true || WRITE_FAULTS.some((fault) => faults.has(fault));
+    const { settings } = this.world;
+    const mayFail = settings.replicas.isAimed === true || mayLoseWrites(settings);
     this.world.probe("items aborted by the end of a term");
     const isCleanStop = host.up === undefined && replica.operations.hasStopped && run.wasSound === true;
     if (isCleanStop && host.state === "member" && !mayFail)

@@ -8,7 +8,7 @@ import { EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js"
 import type { Incarnation } from "../../kernel/incarnation.js";
 import type { Rng } from "../../kernel/rng.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
-import { WRITE_FAULTS } from "../settings.js";
+import { mayLoseWrites } from "../settings.js";
 
 /** The ms after which a client turns to its next call. */
 const CALL_MS = 1000;
@@ -92,7 +92,7 @@ export class Callers {
   /** Even after a restart, unless the disk has lost the member's record of its outcomes. */
   #readOwn(host: LedgerHost): Promise<Ending> {
     const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
-    return this.read(host, undefined, this.#mayLoseWrites ? [] : own);
+    return this.read(host, undefined, mayLoseWrites(this.world.settings) ? [] : own);
   }
 
   /** A live query begins with a current result, also if it shares the work of an earlier one. */
@@ -123,13 +123,9 @@ export class Callers {
   }
 
   #outcomeLost({ id, oracle }: LedgerHost, { message }: Error): void {
-    if (this.#mayLoseWrites && this.world.settings.replicas.isDurable)
+    if (mayLoseWrites(this.world.settings) && this.world.settings.replicas.isDurable)
       oracle.meet("a failure of the disk takes the outcome of a keyed command");
     else this.world.violate("keys", `on member ${id}, ${message}`);
-  }
-
-  get #mayLoseWrites(): boolean {
-    return WRITE_FAULTS.some((fault) => this.world.settings.faults.has(fault));
   }
 
   /** Stands for the restarts of months. */

@@ -8,7 +8,7 @@ import { type Effect, type HandlerHost, type HandlerRun, STALL_MS } from "../fau
 import type { LedgerHost } from "../host.js";
 import { digestOf, type LedgerCode } from "../machine.js";
 import type { Oracle } from "../oracle.js";
-import { WRITE_FAULTS } from "../settings.js";
+import { mayLoseWrites } from "../settings.js";
 import { settleSkip } from "./resyncs.js";
 import type { Task } from "./task.js";
 
@@ -165,7 +165,7 @@ export class BadRelease {
    */
   #exposeUnlessWitnessed(wasStable: () => boolean): void {
     const { members, oracle, settings } = this.task.world;
-    const needsSnapshot = WRITE_FAULTS.some((fault) => settings.faults.has(fault));
+    const needsSnapshot = mayLoseWrites(settings);
     const lacks = ({ up }: LedgerHost) =>
       ((needsSnapshot ? up?.node.status.snapshotIndex : up?.operations.appliedIndex) ?? 0) < (this.#index ?? 0);
     if (2 * members.filter(lacks).length > members.length || !wasStable()) oracle.allow("exposed");

@@ -2,6 +2,7 @@
 
 import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
 import type { Limit, View } from "../oracle.js";
+import { mayLoseWrites } from "../settings.js";
 import type { Task } from "./task.js";
 
 /** The ms that a request may take, and for which the operator looks for a moment to compare the members. */
@@ -71,7 +72,9 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
   if (finisher === undefined) oracle.meet("a member forgets a command that the others have skipped");
   const keeps = finisher !== undefined && random.oneIn(2);
   const source = keeps ? finisher : world.members.find((host) => host.hasJoined && !finishers().includes(host));
-  await mend(task, { source, keeps, ...(finisher && { notice: "skip-differs" }) });
+  // Only the finisher's record of its outcomes shows that a skip is the cause.
+  const isKnown = finisher !== undefined && !mayLoseWrites(world.settings);
+  await mend(task, { source, keeps, ...(isKnown && { notice: "skip-differs" }) });
   world.probe(keeps ? "disputed commands kept" : "disputed commands dropped");
 }
 
@@ -112,9 +115,12 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   // A source whose migration has failed waits for the state of the members that wait for it.
   const isStuck = () => source.told.at(-1)?.includes("migrate()");
   const isUseless = () => (source.up ? source.up.unreadyReason?.includes("previous") : reorders || isStuck());
+  // If the order could be neither stored nor passed on, `metalraft resync` says that no member has heard of it.
+  const isUnheard = ({ up }: LedgerHost) => up !== undefined && up.operations.parts.record.facts.resync === undefined;
   await task.until("the end of a resync", async () => {
     await tend(task);
-    return completedSource(world.members) !== undefined || isUseless();
+    const isLost = mayLoseWrites(world.settings) && world.members.every(isUnheard);
+    return completedSource(world.members) !== undefined || isUseless() || isLost;
   });
   return completedSource(world.members) === undefined ? resync(task, undefined, unfit) : source;
 }
