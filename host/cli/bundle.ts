@@ -107,7 +107,8 @@ async function buildAndCheck(entry: string, flags: Flags) {
   const { allow = [], external = [], include = [] } = flags;
   const attempt = async (moved: readonly string[]) => {
     const build = await buildBundle({ entry, include, external: [...external, ...moved] });
-    const report = await check(build, entry, flags);
+    let report = await check(build, entry, flags, true);
+    if (/could not be cloned/.test(JSON.stringify(report))) report = await check(build, entry, flags, false);
     return { build, report, movedOutside: "failure" in report ? [] : moved };
   };
   const first = await attempt([]);
@@ -122,7 +123,12 @@ function hasPassed(report: CheckReport): boolean {
 }
 
 /** Runs the bundle as a member will: from a copy outside the project, with the external packages of the project. */
-async function check({ bundle, warnings }: Build, entry: string, { initial, out }: Flags): Promise<CheckReport> {
+async function check(
+  { bundle, warnings }: Build,
+  entry: string,
+  { initial, out }: Flags,
+  watches: boolean,
+): Promise<CheckReport> {
   const temporary = makeTemporaryDirectory("bundle");
   // Such a bundle can only run within the project, and its warning says so.
   const needsProject = warnings.some(({ kind }) => kind === "script");
@@ -131,6 +137,7 @@ async function check({ bundle, warnings }: Build, entry: string, { initial, out 
     application: dirname(realpathSync(entry)),
     scratch: initial ? temporary : undefined,
     report: join(temporary, "report.json"),
+    watches,
   };
   removeAtEnd(request.bundle);
   exportBundle(request.bundle, bundle);

@@ -25,6 +25,8 @@ export interface CheckRequest {
   readonly scratch: string | undefined;
   /** The file that receives the {@link CheckReport}. */
   readonly report: string;
+  /** Whether a proxy replaces `process.env`, to record the reads of unset variables. A proxy cannot be cloned. */
+  readonly watches: boolean;
 }
 
 /** The result of checking a bundle. `openFailure` is why the database did not open here; on a member, it may. */
@@ -34,10 +36,10 @@ export type CheckReport =
 
 type Step = "opening the database" | "initial()";
 
-const { application, bundle, report, scratch }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
+const { application, bundle, report, scratch, watches }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
 const environment = process.env;
 const unsetReads = new Set<string>();
-let isEnvironmentCopied = false;
+let isEnvironmentCopied = !watches;
 
 function finish(result: CheckReport): never {
   writeFileSync(report, JSON.stringify(result));
@@ -135,7 +137,7 @@ process.on("worker", (worker) => {
   workers.push(new Promise((resolve) => worker.once("online", resolve).once("exit", resolve)));
 });
 
-watchEnvironment();
+if (watches) watchEnvironment();
 const result = await tryInitial(await loadBundle(bundle, { application }).catch(fail));
 // Node announces a new worker thread in a later tick.
 await new Promise(setImmediate);

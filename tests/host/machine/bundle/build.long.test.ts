@@ -218,6 +218,7 @@ it.each([
   ['Buffer.from(env["db_" + "key"], "hex")', 0, "Received undefined; unset: db_key)"],
   ['if (!("DB_KEY" in process.env)) throw new Error("no key")', 0, "unset: DB_KEY)"],
   ['if (!{ ...process.env }.DB_KEY) throw new Error("set DB_KEY")', 0, "unset: DB_KEY)"],
+  ['if (!structuredClone(process.env).DB_KEY) throw new Error("set DB_KEY")', 0, "unset: DB_KEY)"],
   ['process.env.DB_KEY = "a"; if (process.env.DB_KEY) throw new Error("DB_KEY is short")', 1, "fails: DB_KEY is"],
   ["process.env.DB_KEY ?? Math.rnd()", 1, "fails: Math.rnd is not a function"],
   ["process.exit(7)", 0, "opened here (the process ends"],
