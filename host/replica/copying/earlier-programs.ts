@@ -151,10 +151,13 @@ export class EarlierPrograms {
   }
 }
 
-/** A starting member may have only an old snapshot, and still need its copy. Release 0.2.0 does not tell. */
+/**
+ * A member with a wrong state never sends it. A starting member may have only an old snapshot, and still need its copy.
+ * Release 0.2.0 does not tell.
+ */
 function hasState(status: ProgramStatus | undefined): boolean {
   if (status === undefined || status.stateIndex === 0) return false;
-  return status.standing !== "copying" && status.standing !== "starting";
+  return status.standing !== "wrong" && status.standing !== "copying" && status.standing !== "starting";
 }
 
 /** The index up to which a new member must not run the log itself, as far as one peer knows. */

@@ -47,6 +47,8 @@ const JOINS: readonly Row[] = [
     MEMBERSHIP, "unlessNeeded(() => this.#remove(id))", "this.#remove(id)"],
   ["loses-the-source-of-a-resync", "A member that has loaded no state may still have the only one.", "source of a resync",
     PROGRAMS, "interpreter.versions.version === 0", "interpreter.resumedAt === 0"],
+  ["loses-the-only-right-state", "A wrong state on a peer does not count as a state.", "without a wrong previous",
+    PROGRAMS, 'status.standing !== "wrong" && ', ""],
   ["is-spared-by-a-new-member", "An old snapshot on a starting peer does not count as a state.", "on the word",
     PROGRAMS, ' && status.standing !== "starting"', ""],
   ["revives-an-activation", "A member records the cancelled activations that its copy covers.", "passes over a cancelled",

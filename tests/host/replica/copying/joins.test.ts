@@ -134,6 +134,18 @@ it("the source of a resync leaves only when its state is copied", async () => {
   expect(await cluster.linesOf(2)).toEqual(["of member 1"]);
 });
 
+it("the only member without a wrong previous leaves only when its state is copied", async () => {
+  const cluster = new Copies(3);
+  await cluster.startAll(cluster.shop());
+  await cluster.roll(cluster.shop({ version: 2, previous: cluster.shop({ commands: { add: () => 0 } }) }), 1, 2);
+  await cluster.command(3, "add", "first");
+  await cluster.sleep(1000);
+  await expect(cluster.settle(cluster.member(3).leave({ timeout: 1000 }))).rejects.toThrow("has copied its state");
+  await cluster.roll(cluster.shop(), 1);
+  await cluster.settle(cluster.member(3).leave());
+  expect(await cluster.linesOf(1)).toEqual(["first"]);
+});
+
 it("a new member passes over a cancelled activation after a crash before its first snapshot", async () => {
   const cluster = new Copies(3);
   const upgrade = failingUpgrade(cluster);
