@@ -126,13 +126,16 @@ export class FailedActivations implements PeerSubscriber {
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
-    const { electionTimeout, heartbeat, node, notices, peers, record, runtime, signal } = this.context;
+    const { electionTimeout, heartbeat, id, node, notices, peers, record, runtime, signal } = this.context;
     const failureOf = (status: Pick<ProgramStatus, "failedActivations"> | undefined) =>
       status?.failedActivations?.[error.index];
     const noticeAt = runtime.now() + electionTimeout;
     for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-      // The next leader may take back a removal that is not committed.
-      const [members, { changePending }] = [peers(), node.status];
+      const { changePending, leader } = node.status;
+      // The next leader may take back a removal that is not committed. And a member that joins knows only its leader
+      // until it has the entry that adds it.
+      const knowsMembers = !changePending && node.roles() !== 0;
+      const members = [...new Set([...peers(), leader])].filter((member) => member !== 0 && member !== id);
       const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
       if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
       if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) {
@@ -140,7 +143,7 @@ export class FailedActivations implements PeerSubscriber {
         return false;
       }
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
-      if (awaited.length === 0 && changePending) continue;
+      if (awaited.length === 0 && !knowsMembers) continue;
       if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
       const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;

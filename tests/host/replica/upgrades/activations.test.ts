@@ -79,6 +79,28 @@ it("no member cancels an activation because of a removal that is not committed",
   expect([cluster.versions, cluster.failures]).toEqual([[2, 2, 2], []]);
 });
 
+it("a member whose migration fails while it joins takes a state before it knows the members", async () => {
+  const cluster = new Copies(2);
+  const commands = { add: (lines: string[], line: string) => lines.push(line) };
+  const previous = defineMachine({ name: "list", initial: (): string[] => [], commands }) as Machine;
+  const upgrade = { ...previous, version: 2, previous, migrate: () => ["migrated"] };
+  await cluster.startAll(previous);
+  // Without a snapshot, a new member runs the whole log.
+  await cluster.crash(1, 2);
+  await cluster.startAll(upgrade);
+  await cluster.until(() => !cluster.versions.includes(1));
+  // The log then takes several messages, and the one that adds the member is held up.
+  for (let count = 0; count < 3; count++) await cluster.command(1, "add", "x".repeat(100_000));
+  cluster.drops = (_from, to, bytes) => to === 3 && Buffer.from(bytes).includes("virtual:3");
+  const joining = cluster.open({ ...upgrade, migrate: () => expect.unreachable("no service") }, 3, { contact: 1 });
+  await cluster.sleep(1000);
+  expect(cluster.told).toContain("member 3 takes the state");
+  cluster.drops = () => false;
+  await cluster.settle(joining);
+  expect(await cluster.command(3, "add", "later")).toBe(5);
+  expect([cluster.versions, cluster.failures]).toEqual([[2, 2, 2], []]);
+});
+
 it("a member that has copied the result of its failed migration does not hold up a withdrawn command", async () => {
   const cluster = new Copies(3);
   const upgrade = upgradeOf(cluster, (id) => id !== 1);

@@ -169,24 +169,40 @@ it("a failed migration does not bring back the state from before a resync", asyn
   expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "second"]));
 });
 
-it("an activation that a peer has passed stands after that peer's removal", async () => {
+/** The agreement of a member whose migration at index 7 has failed in an earlier run. */
+function agreementOf(node: object, peers: () => number[], poll: (peer: number) => unknown) {
   const facts = { failedActivations: { 7: "failed" } };
-  const statuses = new Map<number, object>([
-    [2, { stateIndex: 9 }],
-    [3, { stateIndex: 6, ...facts }],
-  ]);
+  const after = (_ms: number, wake: () => void) => {
+    queueMicrotask(wake);
+    return pass;
+  };
   const context = {
     record: { facts, update: async (change: object) => Object.assign(facts, change) },
-    node: { status: { changePending: false } },
-    peers: () => [...statuses.keys()],
+    node,
+    peers,
     interpreter: { skipActivation: () => expect.unreachable() },
-    runtime: { now: () => 0 },
+    runtime: { now: () => 0, after },
     signal: new AbortController().signal,
   };
-  const monitor = { poll: async (peer: number) => statuses.get(peer) };
   const error = new ActivationError(7, new MigrationError("list", 2, "a bad item"));
-  const cancel = () => new FailedActivations(context as never, monitor as never, {} as never).cancel(error);
+  return () => new FailedActivations(context as never, { poll } as never, {} as never).cancel(error);
+}
+
+const FAILED = { stateIndex: 6, failedActivations: { 7: "failed" } };
+
+it("an activation that a peer has passed stands after that peer's removal", async () => {
+  const peers = [3, 2];
+  const node = { status: { leader: 3 }, roles: () => 1 };
+  const poll = (peer: number) => (peer === 2 ? { stateIndex: 9 } : FAILED);
+  const cancel = agreementOf(node, () => peers, poll);
   expect(await cancel()).toBe(false);
-  statuses.delete(2);
+  peers.pop();
+  expect(await cancel()).toBe(false);
+});
+
+it("a member that joins cancels no activation on the word of its leader alone", async () => {
+  const poll = vi.fn().mockReturnValueOnce(FAILED).mockReturnValue({ stateIndex: 9 });
+  const node = { status: { leader: 3 }, roles: () => 0 };
+  const cancel = agreementOf(node, () => [], poll);
   expect(await cancel()).toBe(false);
 });
