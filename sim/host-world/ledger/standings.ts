@@ -87,8 +87,9 @@ export class Standings {
     if (name === "sound" && replica.operations.appliedIndex < host.startedAfter && replica.isReady)
       this.#violate(host, name, "lacks a command from before its start");
     const waitsSince = Math.max(host.handlers?.waiting?.since ?? now, host.resumesAt);
-    // A replica whose node has stopped abandons its handler, and may take a while to close its store.
-    if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name) && replica.node.status.running)
+    // A replica that stops abandons its handler, and may take a while to close its store.
+    const isRunning = replica.node.status.running && !replica.operations.hasStopped;
+    if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name) && isRunning)
       this.#violate(host, name, "has a handler that does not finish");
     const canHandOver = replica.isLeader && this.#canHandOver(host, replica);
     const mayKeep = this.#trackHold(replica, canHandOver) && mayAppend(host, name);

@@ -122,9 +122,12 @@ export class Callers {
     }
   }
 
-  #outcomeLost({ id, oracle }: LedgerHost, { message }: Error): void {
-    if (mayLoseWrites(this.world.settings) && this.world.settings.replicas.isDurable)
+  #outcomeLost({ id, oracle, up }: LedgerHost, { message }: Error): void {
+    const { settings } = this.world;
+    const { copiedIndex = 0 } = up?.operations.parts.record.facts ?? {};
+    if (mayLoseWrites(settings) && settings.replicas.isDurable)
       oracle.meet("a failure of the disk takes the outcome of a keyed command");
+    else if (copiedIndex > 0) oracle.meet("a crash just after a copy takes the outcome of a keyed command");
     else this.world.violate("keys", `on member ${id}, ${message}`);
   }
 
