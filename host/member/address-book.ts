@@ -14,11 +14,11 @@ const SWITCH_MS = 1000;
 
 export class AddressBook {
   readonly #given = new Map<NodeId, string>();
-  /** From a contact, from the configuration of a peer, or from settings that may be out of date. */
+  /** Fallback addresses, by peer: from a contact, a peer's configuration, or settings that may be outdated. */
   readonly #suggested = new Map<NodeId, string>();
   readonly #stored = new Map<NodeId, string>();
   readonly #dialled = new Map<NodeId, string>();
-  /** Cancels the pending switch of each peer. */
+  /** For each peer, a function that cancels its pending switch to another address. */
   readonly #switches = new Map<NodeId, () => void>();
 
   constructor(
@@ -38,7 +38,7 @@ export class AddressBook {
     this.#dial(peer, (before === undefined && given) || address || given || this.#suggested.get(peer) || "");
   }
 
-  /** These addresses are tried only when the stored ones fail. */
+  /** Adds addresses that are tried only when the stored ones fail. */
   addFallbacks(members: readonly MemberInfo[]): void {
     for (const { address, id } of members) if (address) this.#suggested.set(id, address);
   }

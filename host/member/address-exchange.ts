@@ -7,7 +7,7 @@ import type { NodeId } from "../traits/transport.js";
 import { RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
 
-/** The response to a request, which holds the sender's address. */
+/** The response to an ADDRESSES request: the addresses that the responder has heard from other members. */
 type Addresses = readonly (readonly [member: NodeId, address: string])[];
 
 export class AddressExchange {

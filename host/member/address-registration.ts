@@ -15,26 +15,26 @@ import { AddressExchange } from "./address-exchange.js";
 import { ask, type ClusterContext, serve } from "./context.js";
 import type { Listing } from "./removal-monitor.js";
 
-/** An address that only says where to listen. */
+/** Matches a wildcard address such as 0.0.0.0, which only says where to listen. */
 const WILDCARD = /(^|=)(0\.0\.0\.0|\[::\]):/;
 
 interface Request {
   /** The address that the leader is to record for the sender. */
   readonly address?: string;
-  /** The index of the configuration to change. So a late copy of the request undoes no later move. */
+  /** The index of the configuration to change, so that a late copy of the request undoes no later move. */
   readonly base?: number | undefined;
 }
 
-/** From a member that has a leader and a committed configuration. Any other fails the request. */
+/** The response about a member's registration. Only a member with a leader and a committed configuration gives one. */
 interface Response {
   readonly index: number;
-  /** The sender's address; undefined if the sender is no member. */
+  /** The recorded address of the member that asked; undefined if it is no member. */
   readonly address: string | undefined;
   readonly leader: NodeId;
   readonly leaderAddress: string | undefined;
   /** Why the address cannot be recorded. */
   readonly error: string | undefined;
-  /** This request has put the address into the log. */
+  /** Whether this request has put the address into the log. */
   readonly isRecorded: boolean;
 }
 

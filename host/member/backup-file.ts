@@ -26,7 +26,7 @@ const IMPORT_HINT =
   "To import it into a new cluster of replicas, copy it to machine/state.db in one member's empty data directory, " +
   "and start that member first, without restore";
 
-/** @returns why a backup cannot be written under this name; undefined if it can */
+/** Says why a backup cannot be written under this name; undefined if it can. */
 export function checkBackupName(file: string): string | undefined {
   if (file === "") return "the name of the file is empty: choose one";
   if (!existsSync(dirname(file)))
@@ -39,7 +39,7 @@ export function partialNameOf(file: string): string {
   return `${file}.${randomBytes(4).toString("hex")}.part`;
 }
 
-/** @throws {StorageError} if the file exists, or cannot be written. Nothing is left behind */
+/** Writes a backup to a new file. On a failure, it throws a StorageError, and leaves nothing behind. */
 export async function writeBackup(
   file: string,
   position: EntryPosition,
@@ -95,7 +95,7 @@ export async function* backupFilePieces(
 /**
  * Opens a backup. The caller checks the rest of it before use, and closes it.
  * @param owner undefined for the key-value server
- * @throws {StorageError} if its start is damaged, or it is of another kind of member or another machine
+ * @throws {StorageError} if its start is damaged, or it belongs to another kind of member or another machine
  */
 export function openBackup(
   file: string,

@@ -21,7 +21,7 @@ export interface BackupOwner {
 }
 
 export interface BackupLabel extends BackupOwner {
-  /** The label's length, which is the offset of the image. */
+  /** The label's length, which is the offset of the snapshot's image in the backup. */
   readonly bytes: number;
 }
 
@@ -35,6 +35,7 @@ export function encodeLabel({ isDurable, machine }: BackupOwner): Uint8Array {
 }
 
 /**
+ * Decodes the label at the start of a backup.
  * @param start the first bytes of a backup's contents
  * @returns undefined if it is not a replica's backup
  * @throws {StorageError} if a later release wrote it

@@ -14,7 +14,7 @@ export interface ClusterContext {
   readonly transport: GatedTransport;
   readonly record: MemberRecord;
   readonly runtime: MemberRuntime;
-  /** In ms. The first is also the time limit of a request. */
+  /** The election timeout, in ms. It is also the time limit of a peer request. */
   readonly electionTimeout: number;
   readonly heartbeat: number;
   /** Aborted when the member stops. */

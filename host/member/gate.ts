@@ -12,23 +12,23 @@ export type GateMode = "closed" | "inward" | "open";
 export interface GateListener {
   mode(): GateMode;
   unreachable(peer: NodeId, reason: string | undefined): void;
-  /** The configuration has a new peer. */
+  /** Called when the configuration has a new peer. */
   added(): void;
-  /** The closed gate has dropped a Raft message of this peer. */
+  /** Called when the closed gate has dropped a Raft message of this peer. */
   dropped(peer: NodeId): void;
-  /** The gate drops the requests for votes of a candidate whose log ends below this index, in either direction. */
+  /** The index that a candidate's log must reach. The gate drops vote requests of shorter logs, in either direction. */
   minLeaderIndex(): number;
 }
 
 export class GatedTransport implements Transport {
-  /** No Raft message comes in, whether the gate is open or not, until the configuration has a peer. */
+  /** While true, no Raft message comes in, even through an open gate, until the configuration has a peer. */
   isAlone = false;
   listener: GateListener | undefined;
   readonly addresses: AddressBook;
   readonly #inner: Transport;
   #hasSentRaft = false;
 
-  /** @param given the members with the addresses of the operator's present settings */
+  /** `given` has the members with the addresses of the operator's present settings. */
   constructor(inner: Transport, runtime: Pick<Runtime, "after">, given: readonly MemberInfo[]) {
     this.#inner = inner;
     this.addresses = new AddressBook(inner, runtime, given);

@@ -45,20 +45,20 @@ export interface LifecycleOptions<Program> extends RosterOptions<Program>, ListO
   readonly address: string | undefined;
   /** Asks a peer whether this member is listed. Default: a peer request. With null, the member does not look for its removal. */
   readonly askListing?: RemovalMonitorOptions["ask"] | null;
-  /** Is tried when a peer does not respond to that question. */
+  /** Finds out in another way whether this member is listed, if a peer does not respond to `askListing`. */
   readonly inferListing?: RemovalMonitorOptions["ask"];
-  /** Default: the notice "removed". */
+  /** Called when the cluster has removed this member. Default: it emits the notice "removed". */
   readonly onRemoved?: () => void;
   readonly onReturned?: () => void;
 }
 
 /** The steps that a kind of member adds to the start, in their order. `isNew` says whether the node has no log, or only a backup. */
 export interface StartHooks {
-  /** The start resolves now. The other steps follow after the repair. */
+  /** Called if the disk needs a repair. The start then resolves, and its other steps follow after the repair. */
   awaitsRepair?(): Promise<void>;
   /** Throws if the state does not fit the log. */
   checkState?(isNew: boolean): void;
-  /** The settings and the directory have passed their checks. */
+  /** Called when the settings and the directory have passed their checks. */
   accepted?(): Promise<void>;
   /** The first contact with the cluster. Default: a member that is not admitted yet asks its peers once. */
   join?(isNew: boolean): Promise<void>;
@@ -109,20 +109,21 @@ export class MemberLifecycle<Program = undefined> {
     return this.#removal?.isRemoved === true;
   }
 
-  /** Call this with each notice of the node. */
+  /** Follows the node into a repair of its disk. Call this with each notice of the node. */
   noticed({ kind }: NodeNotice): void {
     // A damaged member may know its peers only by their messages.
     if (kind === "damage-found" && this.#phase === "recovering" && !this.#context.node.status.running)
       this.#enter("repairing");
   }
 
-  /** Call this when the leader changes. */
+  /** Looks again whether this member was removed. Call this when the leader changes. */
   leaderChanged(): void {
     this.#removal?.look();
   }
 
   /**
-   * Call this after the node's start. It does not wait for a repair: the peers that can help may be started only afterwards.
+   * Checks and admits the member, after the node's start. It does not wait for a repair: the peers that can help may be
+   * started only afterwards.
    * @param initial the members that the directory names as the initial ones; undefined if it does not say
    * @throws {LostDataError}
    * @throws {RangeError} if the list of members was edited to change the cluster
@@ -190,7 +191,7 @@ export class MemberLifecycle<Program = undefined> {
     this.#phase = next;
   }
 
-  /** A lone founder has nobody to ask, but its former cluster would call. A restored member must first learn that its peers have the same backup. */
+  /** The phase after the checks. A new lone member has nobody to ask. A restored one must first compare its backup. */
   #phaseAfterChecks(isNew: boolean): Phase {
     if (!isNew) return this.roster.isRestoring ? "asking" : "running";
     return !this.#options.joins && this.roster.peers().length === 0 ? "founding" : "asking";

@@ -15,7 +15,7 @@ export interface ListOptions {
   readonly listed: readonly MemberInfo[];
   /** Whether the list may be out of date, as the flags of `serve` may. The node then has its initial members from its directory. */
   readonly mayBeOutdated?: boolean;
-  /** The member must stop. */
+  /** Called when the list turns out to be wrong, so that the member must stop. */
   onFailure(error: Error): void;
 }
 
@@ -26,6 +26,7 @@ export class ListCheck {
   ) {}
 
   /**
+   * Checks the list of members in the settings against the data.
    * @param initial the members that the directory names as the initial ones
    * @throws {RangeError} if the list was edited so that it could found a second cluster, or change the quorum
    */
@@ -61,12 +62,12 @@ export class ListCheck {
     throw new RangeError(message);
   }
 
-  /** Stops this member if a tolerated stranger has founded a cluster. */
+  /** Handles an unreachable peer. Stops this member if that is a tolerated unknown id that has founded a cluster. */
   unreachable(peer: NodeId, reason: string | undefined): void {
     if (isIdentityMismatch(reason)) this.#foundForeign(peer);
   }
 
-  /** The transport compares identities only when it connects, and a stranger may get its own later. */
+  /** Keeps asking an unknown peer for its identity: the transport compares those only when it connects. */
   async #watch(peer: NodeId, roster: Pick<Roster<unknown>, "isForeign">): Promise<void> {
     const { electionTimeout, node, runtime, signal } = this.context;
     for (; !signal.aborted && node.roles(peer) === 0; await sleep(runtime, electionTimeout, signal)) {
@@ -82,7 +83,7 @@ export class ListCheck {
     );
   }
 
-  /** Earlier releases, which kept no roster, only warned. So the list with which a directory is upgraded keeps working. */
+  /** Whether these unknown ids were listed when the directory was upgraded. Earlier releases only warned of them. */
   async #tolerates(strangers: readonly NodeId[]): Promise<boolean> {
     const { id, record } = this.context;
     if (!record.facts.hasLog && record.facts.storages[id] === undefined)

@@ -19,7 +19,7 @@ export interface MemberNotice {
     | "members-ignored"
     /** The cluster has recorded this member's new address. */
     | "moved"
-    /** The cluster cannot record it. */
+    /** The cluster cannot record this member's new address. */
     | "wrong-address"
     /** The member listens beyond loopback, without TLS or a key. */
     | "exposed";
@@ -37,7 +37,7 @@ const ROUTINE: readonly string[] = [
   "activated",
 ];
 
-/** For a member without a listener: a problem becomes a process warning. */
+/** Turns a notice into a process warning, unless a healthy cluster gives it too. For a member without a listener. */
 export function warnUnlessRoutine({ kind, message }: { readonly kind: string; readonly message: string }): void {
   if (!ROUTINE.includes(kind)) warn(kind, message);
 }
@@ -54,7 +54,7 @@ export function removalNotice(id: NodeId): MemberNotice {
   };
 }
 
-/** @param remedy the change of the settings */
+/** The notice for a member whose settings would found a second cluster. `remedy` is the change that they need. */
 export function founderNotice(id: NodeId, remedy: string): MemberNotice {
   return {
     kind: "join-missing",
@@ -69,7 +69,7 @@ export function isExposed(host: string): boolean {
   return !/^((::ffff:)?127\.[\d.]+|::1|localhost)$/i.test(host);
 }
 
-/** @param option the one that protects the address */
+/** The notice for an address that anyone can reach. `option` is the one that would protect it. */
 export function exposureNotice(address: string, option: string): MemberNotice {
   return {
     kind: "exposed",

@@ -11,9 +11,9 @@ export const CATCHING_UP = "this node is still catching up with the leader";
 export const NO_VOTER_YET = "this node is no voter yet";
 
 /**
- * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied
- * nearly everything that it knows to be committed. A future voter is one by then: a rolling replacement waits until
- * each node is ready, and the cluster has to bear the loss of the next.
+ * Checks readiness: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and
+ * has applied nearly everything that it knows to be committed. A future voter is one by then: a rolling replacement
+ * waits until each node is ready, and the cluster has to bear the loss of the next.
  * @returns why the node is not ready; undefined if it is
  */
 export function checkReadiness(

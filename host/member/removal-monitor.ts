@@ -6,7 +6,7 @@
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 
-/** ms between two looks. */
+/** The ms between two checks of whether the node was removed. */
 const LOOK_MS = 500;
 
 /** The response of a member that has a leader: whether this node belongs to the configuration with that index. */
@@ -17,10 +17,10 @@ export interface Listing {
 
 export interface RemovalMonitorOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
-  /** Resolves with undefined if the peer does not respond, or cannot tell. */
+  /** Asks a peer whether this node is a member. Resolves with undefined if it does not respond, or cannot tell. */
   readonly ask: (peer: NodeId) => Promise<Listing | undefined>;
   readonly onRemoved: () => void;
-  /** The node was added again under its id. */
+  /** Called when the node was added again under its id. */
   readonly onReturned?: (() => void) | undefined;
   readonly runtime: { every(ms: number, task: () => void): () => void };
 }
@@ -28,7 +28,7 @@ export interface RemovalMonitorOptions {
 export class RemovalMonitor {
   readonly #options: RemovalMonitorOptions;
   readonly #stop: () => void;
-  /** It has followed a leader, or led, as a member. */
+  /** Whether the node has ever followed a leader, or led, as a member. */
   #wasMember = false;
   #isRemoved = false;
   #isAsking = false;
@@ -48,7 +48,7 @@ export class RemovalMonitor {
     this.#stop();
   }
 
-  /** Also call this when the node follows another leader, or none. */
+  /** Checks whether the node was removed. It runs regularly; also call it when the node's leader changes. */
   look(): void {
     const { node } = this.#options;
     const { leader } = node.status;

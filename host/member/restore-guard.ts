@@ -49,7 +49,7 @@ export class RestoreGuard {
     return !this.#foreign.has(peer);
   }
 
-  /** @throws {ForeignMajorityError} if the other peers are too few for a majority with this member */
+  /** Throws a {@link ForeignMajorityError} if so many peers are of another cluster that no majority is left. */
   check(peers: readonly NodeId[]): void {
     const foreign = peers.filter((peer) => this.#foreign.has(peer));
     if (this.isActive && 2 * foreign.length > peers.length) throw new ForeignMajorityError(this.context.id, foreign);

@@ -23,21 +23,24 @@ import { ask, type ClusterContext, serve } from "./context.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
-/** A peer that may lack peer requests counts as mute after so many requests without a response. They share one election timeout. */
+/** A peer that may lack peer requests counts as mute after this many without a response, in one election timeout. */
 const MAX_SILENT_REQUESTS = 3;
 
 /** The longest pause between two attempts to connect, in ms. It is below the election timeout, which an empty founder waits for a call. */
 export const MAX_REDIAL_MS = 800;
 
-/** The response to a request, which holds the sender's storage ids. */
+/** A member's response to a DESCRIBE request, with the storage ids that it knows. */
 interface Description<Program> {
   readonly storages: Storages;
   readonly release: Program;
-  /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
+  /**
+   * The members of the responder's cluster, if it knows of a committed entry, or has a log and does not list the
+   * sender. Release 0.2.0 leaves them out.
+   */
   readonly members?: readonly NodeId[] | undefined;
-  /** With `members`, if they include the sender. */
+  /** The index that a leader's log must reach. Sent only with `members`, if they include the member that asked. */
   readonly minLeaderIndex?: number | undefined;
-  /** For transports that compare no identities. Release 0.2.0 leaves it out. */
+  /** The cluster's identity, for transports that compare none. Release 0.2.0 leaves it out. */
   readonly identity?: bigint;
 }
 
@@ -56,12 +59,12 @@ export interface RosterOptions<Program> {
   readonly mayBeMute?: ((peer: NodeId) => boolean) | undefined;
 }
 
-/** The roster's part in the member's phase (lifecycle.ts). */
+/** The operations by which the roster reads and changes the member's phase (lifecycle.ts). */
 export interface Admission {
   /** Whether this run has founded a cluster of one, and has added no peer yet. */
   isFounding(): boolean;
   admit(): void;
-  /** The member must never take part. */
+  /** Stops the member, because it must never take part. */
   refuse(): void;
 }
 
@@ -69,7 +72,7 @@ const REFUSED_RESTORE_HINT =
   "The option restore has filled its directory from a backup, and the member stays out until that directory is " +
   `emptied. To go back to the backup, and lose all later commands, ${RESTORE_HINT}`;
 
-/** A member id is used again, without the data that it had. */
+/** Thrown when a member starts under an id that is in use, without the data that the id had. */
 export class LostDataError extends Error {
   override readonly name = "LostDataError";
   constructor(id: NodeId, evidence: string, isRestoring = false) {
@@ -90,15 +93,15 @@ export class Roster<Program> {
   readonly #confirmed = new Set<NodeId>();
   /** The members that keep no storage ids. They count as confirmed, until a request shows that they have been upgraded. */
   readonly #mute = new Set<NodeId>();
-  /** Ends the request in flight to each peer. */
+  /** For each peer, the controller that aborts the request in flight to it. */
   readonly #asking = new Map<NodeId, AbortController>();
   /** The latest sender of a Raft message. If this member does not know it, it has no configuration or an outdated one, and the sender decides. */
   #caller: NodeId | undefined;
-  /** The true members, while this one refuses a wrong list of them. */
+  /** The cluster's true members, while this member refuses a wrong list of them. */
   #announced: readonly NodeId[] | undefined;
-  /** Ends the pause between two rounds. */
+  /** Aborted to end the pause between two rounds of requests. */
   #wake = new AbortController();
-  /** The log at the start; undefined until {@link begin}. */
+  /** Whether the log was empty at the start; undefined until {@link begin}. */
   #log: "empty" | "present" | undefined;
   #hasReportedCluster = false;
 
@@ -128,19 +131,19 @@ export class Roster<Program> {
     this.#asking.get(peer)?.abort();
   }
 
-  /** The closed gate has dropped a Raft message of this peer. */
+  /** Notes that the closed gate has dropped a Raft message of this peer, so that the peer is asked soon. */
   calledBy(peer: NodeId): void {
     if (peer !== this.#caller) this.hurry();
     this.#caller = peer;
   }
 
-  /** Ends the pause before the next round. */
+  /** Ends the pause before the next round of requests to the peers. */
   hurry(): void {
     this.#wake.abort();
   }
 
   /**
-   * @param isNew whether the log is empty.
+   * Checks the directory at the start, and draws a storage id if `isNew`, which means that the log is empty.
    * @throws {LostDataError}
    */
   async begin(isNew: boolean): Promise<void> {
@@ -174,7 +177,7 @@ export class Roster<Program> {
   }
 
   /**
-   * Repeats rounds whenever a member has not confirmed, until this one stops.
+   * Keeps asking the members that have not confirmed this one's storage id, until this member stops.
    * @throws {LostDataError}
    */
   async run(): Promise<void> {
@@ -228,13 +231,13 @@ export class Roster<Program> {
     return this.#confirmed.has(peer) || this.#mute.has(peer);
   }
 
-  /** The ids that this member sends. */
+  /** The storage ids that this member sends to its peers. */
   get #storages(): Storages {
     const { id, record } = this.#context;
     return this.#log !== undefined ? { [id]: UNNAMED_STORAGE, ...record.facts.storages } : record.facts.storages;
   }
 
-  /** @throws {LostDataError} also if the refusal cannot be stored */
+  /** Stops this member, because a peer knows it with other data. It always throws a {@link LostDataError}. */
   async #refuse(peer: NodeId): Promise<never> {
     const { id, record, signal } = this.#context;
     this.#admission.refuse();
@@ -274,7 +277,7 @@ export class Roster<Program> {
     if (isLearner()) await this.#merge({ [member]: -storage }, member);
   }
 
-  /** @returns the storage id that the peer knows for this member */
+  /** Asks a peer to store this member's storage id. Resolves with the id that the peer knows for this member. */
   async #confirm(peer: NodeId): Promise<number | undefined> {
     const { id, node, record } = this.#context;
     if (this.#admission.isFounding()) return (await this.#request(peer, {}))?.storages[id];
@@ -293,7 +296,7 @@ export class Roster<Program> {
     return known;
   }
 
-  /** Notes that a cluster exists, if the peer has one. */
+  /** Whether a peer's cluster, if it has one, lists this member. It also notes that such a cluster exists. */
   async #isListedBy(peer: NodeId, { members }: Description<Program>): Promise<boolean> {
     const { id, notice } = this.#context;
     if (members === undefined) return true;
@@ -309,14 +312,14 @@ export class Roster<Program> {
     return false;
   }
 
-  /** A write that fails is repeated before the peer counts as confirmed. */
+  /** Raises the index that a leader's log must reach. A failed write is repeated before a peer is confirmed. */
   async #requireIndex(minLeaderIndex: number): Promise<void> {
     const { record } = this.#context;
     if (minLeaderIndex > (record.facts.minLeaderIndex ?? 0))
       await record.update({ minLeaderIndex }).catch(() => undefined);
   }
 
-  /** @returns undefined without a response */
+  /** Sends storage ids to a peer, and resolves with its description; undefined without a response. */
   async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<Program> | undefined> {
     const { electionTimeout, node, signal } = this.#context;
     if (signal.aborted) return undefined;
@@ -339,7 +342,7 @@ export class Roster<Program> {
     }
   }
 
-  /** @param takesOwn for a member that has lost its record, or that a leader has accepted anew */
+  /** Stores a peer's storage ids. With `takesOwn`, also this member's, as after a lost record or a readmission. */
   #merge(theirs: Storages, sender: NodeId, takesOwn = false): Promise<void> {
     const { id, record, signal } = this.#context;
     const { storages } = record.facts;

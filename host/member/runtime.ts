@@ -4,20 +4,20 @@ import { checkTimers } from "../base/fake-timers.js";
 import { EVENT_LOOP, type Runtime } from "../node/runtime.js";
 
 export interface RuntimePlatform {
-  /** Such as "Node 22.9.0". */
+  /** The JavaScript runtime and its release, such as "Node 22.9.0". */
   readonly runtime: string;
-  /** Such as "arm64". */
+  /** The processor's architecture, such as "arm64". */
   readonly processor: string;
 }
 
 export interface MemberRuntime extends Runtime {
-  /** Undefined in browsers and simulators. */
+  /** The runtime and the processor of this process; undefined in browsers and simulators. */
   readonly platform?: RuntimePlatform | undefined;
   /** The monotonic clock, in ms. It starts with the process, so its values mean nothing to another process. */
   now(): number;
   /** The time of day, in ms since 1970. It can jump in both directions: never measure a duration with it. */
   timeOfDay(): number;
-  /** See base/fake-timers.ts. */
+  /** Detects a test's fake timers that stand still. See base/fake-timers.ts. */
   checkTimers?(): Promise<unknown> | undefined;
 }
 
@@ -29,7 +29,7 @@ export const PROCESS_RUNTIME: MemberRuntime = {
   platform: currentPlatform(),
 };
 
-/** Bun and Deno also name a release of Node. */
+/** The runtime and the processor of this process. Bun and Deno come first, as they also name a release of Node. */
 function currentPlatform(): RuntimePlatform | undefined {
   const { arch, versions } = globalThis.process ?? {};
   const name = ["Bun", "Deno", "Node"].find((each) => versions?.[each.toLowerCase()]);

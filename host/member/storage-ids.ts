@@ -30,7 +30,7 @@ export function provesLoss(known: number | undefined, own: number | undefined, i
   return known < own && known !== UNNAMED_STORAGE && own !== UNNAMED_STORAGE;
 }
 
-/** The ids to store of those that a peer sends. A sender that contradicts a known id is believed only about itself. */
+/** The storage ids to keep, of those that a peer sends. A peer that contradicts one is believed only about itself. */
 export function newStorages(known: Storages, theirs: Storages, sender: NodeId): Record<NodeId, number> {
   const entries = Object.entries(theirs).map(([member, storage]) => [Number(member), storage] as const);
   const isConsistent = entries.every(([member, storage]) => (known[member] ?? storage) === storage);

@@ -14,6 +14,7 @@ export class BoardIdentityFile implements BoardIdentityStore {
   #identity: number;
 
   /**
+   * Reads the file, if there is one.
    * @param directory it must exist by the time the node runs
    * @throws {Error} if the file and its copy are damaged
    */
@@ -32,7 +33,10 @@ export class BoardIdentityFile implements BoardIdentityStore {
     return this.#identity;
   }
 
-  /** @example await file.keepBoardIdentity(0); */
+  /**
+   * Stores the cluster's identity durably.
+   * @example await file.keepBoardIdentity(0);
+   */
   async keepBoardIdentity(identity: number): Promise<void> {
     await writeMirrored(this.#file, `${JSON.stringify({ identity })}\n`);
     this.#identity = identity;

@@ -25,7 +25,7 @@ export async function lockDirectory(directory: string, own: Own, fileSystem: Fil
   }
 }
 
-/** @throws {StorageError} if the directory exists, and belongs to another member */
+/** Throws a StorageError if the directory exists, and belongs to another member. */
 export function expectOwnDirectory(directory: string, own: Own, fileSystem: FileSystem): void {
   expectKind(own.kind, directory, fileSystem);
   const kinds = kindsIn(directory, fileSystem);

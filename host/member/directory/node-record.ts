@@ -25,9 +25,9 @@ import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 import { ROSTER_FILE } from "./record.js";
 
 const FILE = "node.json";
-/** See users-file.ts. */
+/** The name of the file that says that the cluster has users; see users-file.ts. */
 export const USERS_NAME = "users";
-/** Marks a directory of release 0.1.0, once its node.json has been rewritten. */
+/** The name of the file that marks a directory of release 0.1.0, once its node.json has been rewritten. */
 export const LEGACY_DEFAULTS_NAME = "legacy-defaults";
 const MAX_ID = 0xffffffff;
 const SYSTEM_FILES: FileSystem = new NodeFileSystem();
@@ -37,17 +37,17 @@ const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 const startSchema = v.object({
   listen: v.string(),
   http: v.string(),
-  /** The first members; none for a node that joined. */
+  /** The cluster's initial members; none for a node that joined. */
   members: v.array(v.string()),
-  /** HTTP addresses of members, for one that may not have been added yet. */
+  /** The HTTP addresses of members, for a node that may not have been added yet. */
   join: v.array(v.string()),
-  /** Left out without TLS. */
+  /** The node's TLS settings; left out without TLS. */
   tls: v.optional(v.object({ ca: v.string(), cert: v.string(), key: v.string(), anonymousClients: v.boolean() })),
   /** The port for metrics and health alone; left out if there is none. */
   metrics: v.optional(v.string()),
-  /** Where traces go; left out if none are sent. */
+  /** Where OpenTelemetry traces go; left out if none are sent. */
   otlp: v.optional(v.object({ url: v.string(), ratio: v.optional(v.number()) })),
-  /** Among boards. */
+  /** The largest datagram, for a node in a cluster with boards. */
   maxDatagram: v.optional(v.number()),
   storeBytes: v.optional(v.number()),
   datagramKey: v.optional(v.string()),
@@ -56,8 +56,8 @@ export type NodeStart = v.InferOutput<typeof startSchema>;
 
 const hexadecimal = v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/));
 /**
- * Releases before cluster version 4 ignore unknown fields, but refuse an unknown transport and quote it. So the transport of a node
- * with a `clusterVersion` is followed by this.
+ * A suffix that keeps old releases out. Those before cluster version 4 ignore unknown fields, but refuse an unknown
+ * transport and quote it. So this follows the transport of a node with a `clusterVersion`.
  */
 const BARRIER = "; the cluster has been upgraded, so start the newer release again and leave this file as it is";
 
@@ -66,14 +66,14 @@ const recordSchema = v.object({
   cluster: hexadecimal,
   /** The cluster's drawn identity; left out until the node has learned it. */
   identity: v.optional(hexadecimal),
-  /** In its place in a cluster with boards (transport/udp/identity.ts). */
+  /** The identity of a cluster with boards, which takes the place of `identity` (transport/udp/identity.ts). */
   boardIdentity: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_BOARD_IDENTITY))),
   /** The cluster version that a release must know to open the directory; left out below 4. */
   clusterVersion: v.optional(v.pipe(v.number(), v.integer())),
   id: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_ID)),
-  /** How it was started the first time: as one of the first members, or to be added later. */
+  /** How the node was first started: as one of the initial members, or to be added later. */
   origin: v.picklist(["first", "joined"]),
-  /** The transport of its cluster. Boards can follow a log over UDP, but may be unable to follow another one. */
+  /** The transport of the node's cluster. Boards can follow a log over UDP, but may be unable to follow another one. */
   transport: v.optional(
     v.pipe(
       v.string(),
@@ -88,17 +88,13 @@ const recordSchema = v.object({
 /** The contents of node.json while a command fills the directory. */
 const unfinishedSchema = v.object({ unfinished: v.string() });
 
-/** The node that owns the directory. */
+/** The contents of node.json: the node that owns the directory. */
 export type NodeRecord = v.InferOutput<typeof recordSchema>;
 
-/** The contents of a file that existed when power failed but was not on disk yet. Earlier versions could leave
- * node.json like that. It counts as missing. */
+/** Whether a file has only zeros, as a power failure could leave an old node.json. It then counts as missing. */
 const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 
-/**
- * Undefined if the directory does not exist or does not say.
- * @throws {UsageError} if the file cannot be read.
- */
+/** Reads node.json; undefined if there is none, or it says nothing. Throws a UsageError if it cannot be read. */
 export function readNodeRecord(directory: string, fileSystem = SYSTEM_FILES): NodeRecord | undefined {
   const file = join(directory, FILE);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
@@ -174,18 +170,17 @@ function refuseUnfinished(directory: string, command: string): never {
   );
 }
 
-/** Has every start refuse the directory until it has an identity. */
+/** Marks a directory that a command is filling, so that every start refuses it until node.json is written. */
 export async function markUnfinished(directory: string, command: string, fileSystem = SYSTEM_FILES): Promise<void> {
   await replaceFile(join(directory, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
 }
 
-/** Whether a power failure or damage took what node.json said. */
+/** Whether a power failure or damage has destroyed the contents of node.json. */
 export function isNodeRecordLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
   return hasNodeFile(directory, fileSystem) && readNodeRecord(directory, fileSystem) === undefined;
 }
 
-/** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
- * matter. */
+/** Writes node.json durably. If it already has these contents, nothing is written, so a full disk does not matter. */
 export async function writeNodeRecord(
   directory: string,
   identity: NodeRecord,
@@ -232,7 +227,7 @@ export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | 
   }
 }
 
-/** Like {@link readIfThere}. */
+/** The text of a small file; undefined if there is no such file. */
 export function readTextIfThere(file: string, fileSystem: FileSystem): string | undefined {
   const bytes = readIfThere(file, fileSystem);
   return bytes && new TextDecoder().decode(bytes);
@@ -242,7 +237,7 @@ function isMissing(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
 }
 
-/** @throws {UsageError} if the directory belongs to another node. */
+/** Throws a UsageError if the directory's node.json names another node. */
 export function checkDirectory(directory: string, own: NodeRecord, fileSystem = SYSTEM_FILES): void {
   const found = readNodeRecord(directory, fileSystem);
   if (found === undefined) return;

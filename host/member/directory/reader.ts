@@ -25,9 +25,9 @@ const PIECE_BYTES = 1 << 20;
 export class DirectoryReader {
   /** The intact snapshots that the log continues, oldest first. */
   snapshots: KeptSnapshot[] = [];
-  /** One sentence for each damaged part. */
+  /** One sentence for each damaged part of the directory. */
   readonly damage = new Set<string>();
-  /** The first entry that damage has taken. The state is known only before it. */
+  /** The index of the first entry that damage has destroyed. The state is known only before it. */
   firstLost: number | undefined;
   readonly record: RecordSummary;
   readonly #store: DiskSnapshotStore;
@@ -43,7 +43,7 @@ export class DirectoryReader {
     if (this.record.damage !== undefined) this.damage.add(this.record.damage);
   }
 
-  /** @throws {StorageError} if it is no stopped member's directory */
+  /** Opens a stopped member's directory for reading. Rejects with a StorageError if it is not one. */
   static async open(directory: string): Promise<DirectoryReader> {
     expectNoOwner(directory);
     return DirectoryReader.openLocked(directory, new NodeFileSystem());
@@ -80,14 +80,14 @@ export class DirectoryReader {
     return [...(this.#log.compacted === 0 ? [0] : []), ...this.snapshots.map(({ index }) => index)];
   }
 
-  /** Undefined while only the program's options list them. */
+  /** The members in the latest stored configuration; undefined while only the program's options list them. */
   members(): readonly MemberInfo[] | undefined {
     const latest = [...this.entries(0, this.lastIndex, EntryKind.CONFIGURATION)].at(-1);
     const bytes = latest?.bytes ?? this.snapshots.at(-1)?.configuration;
     return bytes && decodeConfiguration(bytes).members;
   }
 
-  /** Copies of the payloads after one index, up to another. */
+  /** Yields copies of the payloads of one kind, after one index and up to another. */
   *entries(
     after: number,
     until: number,
@@ -104,7 +104,7 @@ export class DirectoryReader {
     }
   }
 
-  /** The machine's part of a snapshot. */
+  /** Streams the machine's part of a snapshot. */
   async *read({ bytes, configuration, index }: KeptSnapshot): AsyncGenerator<Uint8Array> {
     for (let at = configuration.length; at < bytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));

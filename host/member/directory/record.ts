@@ -10,10 +10,10 @@ import type { NodeId } from "../../traits/transport.js";
 export const ROSTER_FILE = "roster.json";
 const FORMAT = 3;
 
-/** By index, the low word of each entry's seed. It tells the entry from one that replaces it in the log. */
+/** Commands by their index, each with the low word of its entry's seed, which tells it from one that replaces it. */
 export type SkippedCommands = Readonly<Record<number, number>>;
 
-/** See replica/divergence/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
+/** An operator's order to resync (replica/divergence/resync.ts). The higher term wins, and then the higher number. */
 export interface ResyncOrder {
   /**
    * The order's rank, which is not a Raft term. An order that is given in touch with a majority adds the present Raft
@@ -24,7 +24,7 @@ export interface ResyncOrder {
   readonly from: NodeId;
   /** The members that must copy the source's state. */
   readonly differing: readonly NodeId[];
-  /** The members that have yet to take a snapshot of that state. */
+  /** The members that have yet to take a snapshot of the source's state. */
   readonly unsaved: readonly NodeId[];
 }
 
@@ -33,7 +33,7 @@ export const NO_RESYNC: ResyncOrder = { term: 0, number: 0, from: 0, differing: 
 export interface MemberFacts {
   /** Storage ids by member id (roster.ts). */
   readonly storages: Readonly<Record<NodeId, number>>;
-  /** The log has had a durable entry. */
+  /** Whether the log has ever had a durable entry. */
   readonly hasLog: boolean;
   /** A leader's log must reach this index (roster.ts): that of a recovery, or 1 if this member has met committed entries while it was empty. */
   readonly minLeaderIndex?: number;
@@ -45,7 +45,7 @@ export interface MemberFacts {
   readonly advertised?: string;
   /** The cluster's identity, in decimal. A server has it here only if a recovery has found no node.json. */
   readonly identity?: string | undefined;
-  /** The strangers that the list of members named when this directory was upgraded (list-check.ts). */
+  /** The unknown ids that the list of members named when this directory was upgraded (list-check.ts). */
   readonly toleratedMembers?: readonly NodeId[];
   /** The members before a recovery, and listed ones that have joined. A program may list them after they have gone. */
   readonly formerMembers?: readonly NodeId[];
@@ -53,33 +53,33 @@ export interface MemberFacts {
   readonly skipped?: SkippedCommands | undefined;
   /** The entries from which on METALRAFT_SKIP has turned a command off (replica/state/skip-rules.ts). Never empty. */
   readonly skipRules?: SkippedCommands | undefined;
-  /** The latest order that a replica knows. */
+  /** The latest resync order that a replica knows. */
   readonly resync?: ResyncOrder;
 }
 
 export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
-  /** The name of its file. */
+  /** The name of the record's file. */
   readonly name: string = ROSTER_FILE;
-  /** The file exists and cannot be read. Its facts are learned again from the other members. */
+  /** Whether the file exists and cannot be read. Its facts are then learned again from the other members. */
   isDamaged = false;
   readonly #file: OwnerNote | undefined;
   #facts: Facts;
   #durableFacts: Facts;
   #writing: Promise<void> = Promise.resolve();
 
-  /** @param file undefined for a member in memory */
+  /** `file` is undefined for a member in memory. */
   constructor(file: OwnerNote | undefined, initial: Facts) {
     this.#file = file;
     this.#facts = initial;
     this.#durableFacts = initial;
   }
 
-  /** They may not be durable yet; see {@link durable}. */
+  /** The current facts, which may not be durable yet; see {@link durable}. */
   get facts(): Facts {
     return this.#facts;
   }
 
-  /** The facts that a crash would leave. A peer may act on these. */
+  /** The facts that are durable, and so would survive a crash. A peer may act on these. */
   get durableFacts(): Facts {
     return this.#durableFacts;
   }
@@ -124,6 +124,7 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
 export const NO_FACTS: MemberFacts = { storages: {}, hasLog: false };
 
 /**
+ * Parses the facts in the text of a record's file.
  * @returns undefined if the file is missing or damaged
  * @throws {StorageError} if it has a later format
  */

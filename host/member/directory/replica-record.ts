@@ -7,12 +7,12 @@ import { type MemberFacts, MemberRecord, NO_FACTS, type SkippedCommands } from "
 
 export const RECORD_FILE = "replica.json";
 
-/** See replica/upgrades/failed-activations.ts. */
+/** How far an activation has got whose migration has failed here. See replica/upgrades/failed-activations.ts. */
 export type ActivationFailure = "failed" | "stands" | "cancelled";
 
-/** See replica/upgrades/bundle-guard.ts. */
+/** What a replica's record keeps about bundles. See replica/upgrades/bundle-guard.ts. */
 export interface BundleFacts {
-  /** A bundle has been active. */
+  /** Whether a bundle has ever been active. */
   readonly isAdopted?: boolean;
   /** The bundle that runs the entries from before the cluster's first bundle. */
   readonly standIn?: string | undefined;
@@ -21,10 +21,10 @@ export interface BundleFacts {
 }
 
 export interface Facts extends MemberFacts {
-  /** Empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
+  /** The machine's name; empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
   readonly id: NodeId;
-  /** In decimal; "0" until it is known. */
+  /** The cluster's identity, in decimal; "0" until it is known. */
   readonly identity: string;
   readonly hasLeft: boolean;
   /** The address that was chosen for a member that joined without one. */
@@ -37,9 +37,9 @@ export interface Facts extends MemberFacts {
   readonly migratedAt?: number;
   /** The version of the program that runs, and the index up to which earlier programs had computed the outcomes (replica/divergence/previous-guard.ts). */
   readonly program?: { readonly version: number; readonly since: number };
-  /** The state comes from a wrong `previous`, and must be replaced by a peer's. */
+  /** Set if the state comes from a wrong `previous`, and must be replaced by a peer's. */
   readonly hasWrongState?: true | undefined;
-  /** The outcomes up to here may come from a wrong `previous`, although the state is healed. */
+  /** The index up to which the outcomes may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
   /** The peers that have had another outcome since the last resync. Release 1.0.0 does not note them. */
   readonly differingPeers?: readonly NodeId[];
@@ -53,7 +53,7 @@ export interface Facts extends MemberFacts {
   readonly intactIndex?: number | undefined;
   /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
   readonly copiedIndex?: number;
-  /** A joined member may run the log on any state that has this index (replica/copying/earlier-programs.ts). */
+  /** The index that a state needs for this joined member to run the log on it (copying/earlier-programs.ts). */
   readonly joinedAt?: number;
   readonly bundles?: BundleFacts | undefined;
 }
@@ -64,11 +64,12 @@ export function initialFacts(machine: string, id: NodeId): Facts {
 
 export class ReplicaRecord extends MemberRecord<Facts> implements IdentityStore {
   override readonly name = RECORD_FILE;
-  /** The file was written, or may have been, when the directory had a log. Only the address is stored before that. */
+  /** Whether the file may have been written when the directory had a log. Before that, it has only the address. */
   readonly hasRun: boolean;
   #identity: bigint;
 
   /**
+   * Loads a replica's record.
    * @param file undefined for a replica in memory
    * @throws {StorageError} if it is the record of another machine or member
    */
@@ -94,7 +95,7 @@ export class ReplicaRecord extends MemberRecord<Facts> implements IdentityStore 
     this.#identity = identity;
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Stores a copy of an entry that changed a version. A write that fails is made up for by the next one. */
   keepVersionEntry(index: number, entry: Uint8Array): void {
     const { versionEntries } = this.facts;
     const text = btoa(Array.from(entry, (byte) => String.fromCharCode(byte)).join(""));

@@ -13,7 +13,7 @@ import { initialMembersOf, readNodeRecord } from "./node-record.js";
 import { parseFacts } from "./record.js";
 import { type Facts, RECORD_FILE } from "./replica-record.js";
 
-/** A fact that the directory lacks is 0 or empty. */
+/** Who owns a data directory. A fact that the directory lacks is 0 or empty. */
 export interface RecordSummary {
   readonly kind: MemberKind;
   readonly id: NodeId;
@@ -31,7 +31,7 @@ export interface RecordSummary {
   readonly damage?: string;
 }
 
-/** @throws {StorageError} for a host of groups, and for the record of a later release */
+/** Reads who owns a data directory. Throws a StorageError for a host of groups, and for a later release's record. */
 export function summarizeRecord(directory: string, fileSystem: FileSystem): RecordSummary {
   const [kind = "node"] = kindsIn(directory, fileSystem);
   if (kind === "groups")
