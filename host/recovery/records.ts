@@ -27,7 +27,7 @@ export interface Renewal {
 }
 
 export interface StoppedRecord {
-  /** Undefined, like the id, if the directory does not say. */
+  /** The kind of member; undefined, like the id, if the directory does not say. */
   readonly kind: MemberKind | undefined;
   readonly id: NodeId | undefined;
   /** Whether {@link renew} draws an identity, which keeps the old members out. */
@@ -48,7 +48,7 @@ const NO_RECORD: StoppedRecord = {
   renew: async () => undefined,
 };
 
-/** @throws {StorageError} for the directory of a host of groups */
+/** Reads the record of a stopped member of any kind. Throws a StorageError for a host of groups. */
 export async function readRecord(directory: string, fileSystem: FileSystem): Promise<StoppedRecord> {
   const kind = kindOfStopped(directory, fileSystem);
   if (kind === "groups") throw sharedLogError(directory);
@@ -58,7 +58,7 @@ export async function readRecord(directory: string, fileSystem: FileSystem): Pro
   return nodeRecord(directory, fileSystem);
 }
 
-/** A member that has lost its record is known by its other files. */
+/** The kind of member that a directory belongs to. One that has lost its record is known by its other files. */
 function kindOfStopped(directory: string, fileSystem: FileSystem): MemberKind | undefined {
   const [kind] = kindsIn(directory, fileSystem);
   if (kind !== undefined && kind !== "node") return kind;
@@ -112,7 +112,7 @@ async function serverRecord(directory: string, fileSystem: FileSystem): Promise<
   };
 }
 
-/** Only the flags of the next start can replace a lost node.json. Until then, the roster holds the identity. */
+/** The record of a server that has lost node.json. The roster holds the identity until the next start replaces it. */
 function unnamedServerRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
   const renew = (renewal: Renewal) => renewRoster(directory, fileSystem, renewal, [], String(newIdentity(renewal)));
   return { ...NO_RECORD, kind: "server", hasIdentity: true, standIns: storeStandIns, renew };
@@ -164,7 +164,7 @@ function renewRoster(
   return record.update({ ...renewedFacts(record.facts, renewal, initial), identity });
 }
 
-/** The other members start with empty directories, so their storage ids are forgotten. */
+/** A recovered member's facts. The other members start with empty directories, so their storage ids are forgotten. */
 function renewedFacts(
   { formerMembers = [], storages }: MemberFacts,
   { before, own }: Renewal,
@@ -184,7 +184,7 @@ function newIdentity({ random }: Renewal): bigint {
   return drawIdentity((length) => Uint8Array.from({ length }, () => random() * 256));
 }
 
-/** It has only 15 random bits. */
+/** Draws a board cluster's identity that differs from the old one. With only 15 random bits, they could be equal. */
 function otherBoardIdentity(old: number | undefined, renewal: Renewal): number {
   const drawn = drawFinalIdentity(renewal.random);
   return drawn === old ? otherBoardIdentity(old, renewal) : drawn;

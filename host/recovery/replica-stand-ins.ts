@@ -41,12 +41,16 @@ function sessionsAndVersions(log: SurvivingLog, { versionEntries = {} }: Facts):
 }
 
 /**
- * The id of a client's session does not say which entry opened it. So each session whose first trace is a command after a gap is opened in the
- * latest gap with room. That changes nothing if the snapshot has the session.
+ * Adds entries that reopen clients' sessions. A session's id does not say which entry opened it. So each session whose
+ * first trace is a command after a gap is opened in the latest gap with room. That changes nothing if the snapshot has
+ * the session.
  */
 function addClientSessions(log: SurvivingLog, standIns: Map<number, Uint8Array>): void {
   const free = log.dropped.flatMap(({ last }) => freeIndex(log, standIns, last) ?? []);
-  /** Each has the first time after its gap. An earlier one could let the sessions expire, and a later one would change the commands' times. */
+  /**
+   * The entries to add, each with the first time after its gap. An earlier time could let the sessions expire, and a
+   * later one would change the commands' times.
+   */
   const openings: { readonly index: number; readonly time: number; readonly sessions: number[] }[] = [];
   const seen = new Set<number>();
   for (const { command, index } of log.commands()) {

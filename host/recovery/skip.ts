@@ -18,14 +18,15 @@ export interface SkipRequest {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly index: number;
-  /** Also if the last run has ended elsewhere, or if a machine in memory has run the command since its last snapshot. */
+  /** Skips even if the last run ended elsewhere, or a machine in memory has run the command since its last snapshot. */
   readonly force?: boolean | undefined;
 }
 
-/** With "ran", the command had an outcome, which its caller may have seen. */
+/** The result of `metalraft skip`. With "ran", the command had an outcome, which its caller may have seen. */
 export type SkipResult = "recorded" | "ran" | "unchanged";
 
 /**
+ * Records in a stopped replica's directory that one command is to fail instead of running.
  * @param show gets the directory once the index is known to hold a command
  * @throws {UsageError} with nothing changed
  */

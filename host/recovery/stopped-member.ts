@@ -46,7 +46,7 @@ export class StoppedMember {
   readonly #options: StoppedMemberOptions;
   readonly #node: StoppedNode;
 
-  /** @throws {StorageError} if there is no such directory, or the node is running. */
+  /** Locks the directory. Throws a StorageError if there is no such directory, or the node is running. */
   constructor(options: StoppedMemberOptions) {
     this.#options = options;
     this.#node = new StoppedNode(options);

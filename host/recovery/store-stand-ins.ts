@@ -5,7 +5,8 @@ import { freeIndex, type SurvivingLog } from "../node/stand-ins.js";
 import { envelopeIn, sessionStandIns } from "../session/stand-ins.js";
 
 /**
- * The version is raised again in the last gap before the first intact request. If the store has it already, that changes nothing.
+ * Makes entries in place of the store's lost ones. They raise the version again before the first intact request. If the
+ * store has it already, that changes nothing.
  * @param version that of node.json, which records only those above the default
  */
 export function storeStandIns(log: SurvivingLog, version = LONG_MESSAGE_VERSION): Map<number, Uint8Array> {
