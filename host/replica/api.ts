@@ -31,7 +31,7 @@ export type Watchers<Handlers, Options> = {
     : never;
 };
 
-/** Only a machine that declares `caller` takes that option. */
+/** A call's options, with `caller` only for a machine that declares one. */
 type WithCaller<Options, Caller> = unknown extends Caller ? Options : Options & CallerOption<Caller>;
 type CallerIn<M> = M extends { readonly caller?: InputSchema<infer Caller, unknown> | undefined } ? Caller : unknown;
 
@@ -72,14 +72,14 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
   readonly isRemoved: boolean;
   /** Whether this member should get traffic, as `/readyz` reports it: it knows a leader, has caught up, and its disk works. */
   readonly isReady: boolean;
-  /** Why it is not ready; undefined if it is. */
+  /** Why this member is not ready for traffic; undefined if it is. */
   readonly unreadyReason: string | undefined;
   /** The leader's id; 0 while none is known. */
   readonly leader: NodeId;
   readonly members: readonly Member[];
   /** The version of the machine that the cluster runs, as far as this member knows; 0 before it knows any. */
   readonly version: number;
-  /** The node below, for its status, snapshots, and changes of members. */
+  /** The Raft node below the replica, for its status, snapshots, and changes of members. */
   readonly node: RaftNode<void>;
   /** Resolves when the replica has stopped, for any reason. */
   readonly stopped: Promise<void>;
@@ -130,8 +130,8 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    */
   leave(options?: CallOptions): Promise<void>;
   /**
-   * Gives pending commands and outbox items a moment to complete, hands over the leadership, and stops. It stays a
-   * member.
+   * Stops the replica, which stays a member. It first gives pending commands and outbox items a moment to complete, and
+   * hands over the leadership.
    * @example await replica.stop();
    */
   stop(): Promise<void>;

@@ -20,7 +20,7 @@ export interface ProgramContext extends ClusterContext {
   readonly queue: Readonly<QueuedMachine>;
   readonly phases: StartPhases;
   readonly notices: Notices;
-  /** Short for `notices.emit`. */
+  /** Emits a notice. It is short for `notices.emit`. */
   notice(notice: KnownNotice): void;
   standing(): Standing;
   /** The other members. */
@@ -49,12 +49,12 @@ export function isMajority({ id, node }: ProgramContext, hasResponded: (peer: No
   return 2 * voters.filter((voter) => voter.id === id || hasResponded(voter.id)).length > voters.length;
 }
 
-/** Such as "member 2" or "members 2, 3". */
+/** Names members in a message, such as "member 2" or "members 2, 3". */
 export function nameMembers(ids: readonly NodeId[]): string {
   return `member${ids.length === 1 ? "" : "s"} ${ids.toSorted((one, other) => one - other).join(", ")}`;
 }
 
-/** Such as `command "a"` or `commands "a", "b"`. */
+/** Names commands in a message, such as `command "a"` or `commands "a", "b"`. */
 export function nameCommands(names: readonly string[]): string {
   return `command${names.length === 1 ? "" : "s"} ${names.map((name) => `"${name}"`).join(", ")}`;
 }

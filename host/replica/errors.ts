@@ -2,13 +2,13 @@
 
 import { RaftError } from "../node/errors.js";
 
-/** The key belongs to another command or another input. This call had no effect. */
+/** The idempotency key belongs to another command or another input. This call had no effect. */
 export class KeyReusedError extends RaftError {
   override readonly name = "KeyReusedError";
   readonly definite = true;
 }
 
-/** The stored keys fill their memory. This call had no effect, and its key is not stored. */
+/** The stored idempotency keys fill their memory. This call had no effect, and its key is not stored. */
 export class KeyLimitError extends RaftError {
   override readonly name = "KeyLimitError";
   readonly definite = true;
@@ -34,7 +34,7 @@ export class CommandSkippedError extends Error {
     super(`command "${command}" at index ${index} had no effect, because an operator has skipped it`);
   }
 
-  /** Also matches a copy from another member or from a stored outcome, which keeps the name but not the class. */
+  /** Makes `instanceof` match a copy from another member or a stored outcome, which has only the name. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && value.name === "CommandSkippedError";
   }
@@ -48,7 +48,7 @@ export class QuerySkippedError extends Error {
     super(`query "${query}" has no result, because an operator has turned it off`);
   }
 
-  /** Also matches a copy from another member or from a stored outcome, which keeps the name but not the class. */
+  /** Makes `instanceof` match a copy from another member or a stored outcome, which has only the name. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && value.name === "QuerySkippedError";
   }

@@ -7,7 +7,7 @@ import { type KnownNotice, Notices, type ReplicaNotice } from "./notices.js";
 
 /** The argument of the event `leader`: the leader, as this replica knows it. */
 export interface LeaderEvent {
-  /** 0 while no leader is known. */
+  /** The leader's id; 0 while no leader is known. */
   readonly leader: NodeId;
   readonly term: number;
   readonly isLeader: boolean;
@@ -15,13 +15,13 @@ export interface LeaderEvent {
 
 /** The argument of the event `change`: this replica has run a command, or its state has changed in another way. */
 export interface ChangeEvent {
-  /** The state has everything up to this position in the log. */
+  /** The index in the log up to which the state has all commands. */
   readonly index: number;
   /** The name of the command. Without one, the whole state was set up, migrated, or replaced by a snapshot. */
   readonly command?: string;
   readonly input?: unknown;
   readonly result?: unknown;
-  /** Set if the command threw. */
+  /** The command's error, if it threw. */
   readonly error?: unknown;
 }
 
@@ -72,7 +72,7 @@ export class Events {
     error: new Set(),
   };
 
-  /** @param present an event for this listener alone */
+  /** Adds a listener. `present` is an event that only this listener gets, at once. */
   on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>, present?: ReplicaEvents[Name]): void {
     if (!Object.hasOwn(this.#listeners, name)) {
       throw new TypeError(`a replica has no event "${name}": there are ${Object.keys(this.#listeners).join(", ")}`);
@@ -98,7 +98,7 @@ export class Events {
     this.notices.emit(notice);
   }
 
-  /** Each call has a microtask of its own: a listener may call the replica, and its exception does not reach the node. */
+  /** Calls a listener in its own microtask, so it may call the replica, and its exception does not reach the node. */
   #deliver<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>, event: ReplicaEvents[Name]): void {
     queueMicrotask(() => {
       if (this.#listeners[name].has(listener)) listener(event);

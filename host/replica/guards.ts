@@ -45,7 +45,7 @@ export interface GuardsOptions
   readonly kept: KeptBundles | undefined;
   readonly schemas: ExpectedSchemas | undefined;
   readonly progress: ProgressFile | undefined;
-  /** The standing may have changed. */
+  /** Called after each check, when the member's standing may have changed. */
   onChecked(): void;
   onMigrationFailed(message: string): void;
 }
@@ -130,7 +130,7 @@ export class ProgramGuards {
     this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
   }
 
-  /** The phase "opening" begins. */
+  /** Opens all guards, as the phase "opening" begins. */
   open(): void {
     for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
       part.open();
@@ -138,7 +138,7 @@ export class ProgramGuards {
     this.monitor.open([...subscribers, this.#handOver, this.failedActivations]);
   }
 
-  /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
+  /** Heals a wrong state, or else prepares the replay. It runs in the machine's queue, before the first entry. */
   beforeEntries(): Promise<void> {
     return this.previous.isHealing ? this.previous.heal() : this.earlierPrograms.prepareReplay();
   }
@@ -166,7 +166,7 @@ export class ProgramGuards {
     return edits.hasDifference || this.#context.node.health.corruption !== undefined || isReplacing;
   }
 
-  /** The phase "loaded" has begun. */
+  /** Starts the guards' regular checks, once the phase "loaded" has begun. */
   start(): void {
     this.previous.start();
     this.resync.check();
@@ -195,7 +195,7 @@ export class ProgramGuards {
     this.#options.onChecked();
   }
 
-  /** The work of the phase "checking". */
+  /** Checks this member's program against the cluster's. This is the work of the phase "checking". */
   async checkProgram(): Promise<void> {
     const { interpreter, peers } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);

@@ -63,15 +63,15 @@ export type ReplicaNoticeKind =
 
 /** A report for the operator. Match it by its `kind`, and log its `message`. */
 export interface ReplicaNotice {
-  /** Releases add kinds, so a program may name any. With `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
+  /** The notice's kind. Releases add kinds; with `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
   readonly kind: ReplicaNoticeKind | (string & {});
   readonly message: string;
 }
 
-/** A notice of this release. */
+/** A notice whose kind this release knows. */
 export interface KnownNotice extends ReplicaNotice {
   readonly kind: ReplicaNoticeKind;
-  /** Those of a stack. Each becomes a line of the message. */
+  /** The frames of a stack trace. Each becomes a line of the message. */
   readonly frames?: readonly string[];
 }
 
@@ -79,7 +79,7 @@ export interface KnownNotice extends ReplicaNotice {
 const THROTTLE_MS = 60_000;
 
 export class Notices {
-  /** By kind, the notices since the start. Metrics read this, because a listener would turn off the process warnings. */
+  /** The number of notices since the start, by kind. Metrics read this, as a listener would turn off warnings. */
   readonly counts = new Map<string, number>();
   /** By topic, the identity of the problem that was reported last. */
   readonly #problems = new Map<string, string>();
@@ -88,7 +88,7 @@ export class Notices {
 
   constructor(private readonly deliver: (notice: ReplicaNotice) => void) {}
 
-  /** A message may quote a caller's text, which must not forge a line of a log, or control a terminal. */
+  /** Emits a notice. Its message is escaped, as a caller's text must not forge a log line or control a terminal. */
   emit({ frames = [], ...notice }: KnownNotice): void {
     this.counts.set(notice.kind, (this.counts.get(notice.kind) ?? 0) + 1);
     this.deliver({ ...notice, message: [notice.message, ...frames].map(escapeControls).join("\n    ") });
@@ -108,7 +108,7 @@ export class Notices {
     }
   }
 
-  /** The problem has ended, so the next notice on its topic is news. */
+  /** Notes that a topic's problem has ended, so that the next notice on it is emitted. */
   clear(topic: string): void {
     this.#problems.delete(topic);
   }

@@ -36,13 +36,13 @@ export interface ReplicaData {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
   readonly record: ReplicaRecord;
-  /** The listeners hear how many ms each sync of the log took, and of a torn tail. */
+  /** The data directory, with listeners for the ms that each sync of the log took, and for a torn tail. */
   readonly disk?: {
     readonly directory: string;
     readonly syncListeners: Set<(ms: number) => void>;
     readonly noticeListeners: Set<(notice: NodeNotice) => void>;
   };
-  /** Set if the data outlives the process. A clean stop then also takes a snapshot. */
+  /** The file of the commands' outcomes. Set if the data outlives the process; a clean stop then takes a snapshot. */
   readonly outcomes?: OutcomeFile;
   readonly responses?: ResponseFiles;
   readonly progress?: ProgressFile | undefined;
@@ -60,11 +60,11 @@ export type BackupWriter = (
   pieces: AsyncIterable<Uint8Array>,
 ) => Promise<SnapshotInfo>;
 
-/** The settings that a program may give. */
+/** The settings of a replica that a program may give. */
 export interface ReplicaSettings {
   /** The default time limit of calls, in ms. Default 30,000. */
   readonly timeout?: number | undefined;
-  /** Commands and queries that may be pending on this replica; further ones fail with an OverloadedError. Default 65,536. */
+  /** The most calls that may be pending on this replica; more fail with an OverloadedError. Default 65,536. */
   readonly maxPending?: number | undefined;
   /** The lifetime and the memory of idempotency keys. They apply to the calls that this member takes. */
   readonly keys?: KeySettings | undefined;
@@ -91,50 +91,50 @@ export interface ReplicaSettings {
   readonly signal?: AbortSignal | undefined;
   /** The core to run. Default: the shipped one. */
   readonly core?: CoreModule | undefined;
-  /** Gets the core's events. */
+  /** Receives the events of the Raft core. */
   readonly observer?: Observer | undefined;
 }
 
 export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly id: NodeId;
-  /** Default: {@link clusterOf} the machine. */
+  /** The cluster's id. Default: {@link clusterOf} the machine. */
   readonly cluster?: bigint;
   /** The members that the cluster starts with; ignored with `join`. */
   readonly members: readonly Member[];
-  /** Set if the machine is that of a bundle. */
+  /** The bundles with which this member has been started. Set only if the machine is that of a bundle. */
   readonly bundles?: KeptBundles | undefined;
-  /** Those of METALRAFT_SKIP. */
+  /** The values of the environment variable METALRAFT_SKIP. */
   readonly skipValues?: readonly string[] | undefined;
-  /** Without it, the schema of a SQLite database is not checked. */
+  /** The schemas that the machine's versions expect. Without them, a SQLite database's schema is not checked. */
   readonly schemas?: ExpectedSchemas;
-  /** This replica asks to be added to a running cluster. */
+  /** Set if this replica asks to be added to a running cluster. */
   readonly join?: {
-    /** The address at which the others reach it. */
+    /** The address at which the other members reach this one. */
     readonly address: string;
     /** Finds any member. A voter calls it only while it has no leader. */
     contact(signal?: AbortSignal): Promise<Member>;
   };
   readonly transport: Transport;
-  /** Those of the transport, for the metric of their expiry. */
+  /** The transport's TLS credentials, for the metric of their expiry. */
   readonly credentials?: CredentialSource | undefined;
-  /** See `RaftNodeOptions.standalone`. */
+  /** Whether the replica runs alone, without a network. See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
   /** Opens the backup that a new member begins with. */
   readonly restore?: (() => BackupContents) | undefined;
-  /** Undefined where there are no files. */
+  /** Writes a backup to a file; undefined where there are no files. */
   readonly writeBackup?: BackupWriter | undefined;
-  /** Undefined where there are no threads. */
+  /** The thread that names a blocking handler; undefined where there are no threads. */
   readonly watchdog?: Watchdog | undefined;
   readonly timers: Timers;
   readonly runtime: MemberRuntime;
-  /** Has the listeners that must miss nothing. */
+  /** The replica's events, with the listeners that must hear those of the start too. */
   readonly events?: Events;
   readonly stateObserver?: StateObserver;
   /** Lets a simulator put its checks around the node's machine and callbacks. */
   readonly wrapNodeOptions?: (options: RaftNodeOptions<void>) => RaftNodeOptions<void>;
 }
 
-/** Room for the longest addresses, such as the names of Kubernetes, unless a program's short messages cannot hold them. */
+/** The `addressBytes` of a capacity: room for the longest addresses, unless its messages are too short for them. */
 export function addressBytesFor(capacity: ReplicaSettings["capacity"]): number {
   const { addressBytes, maxMessage, nodes } = { ...SERVER_CAPACITY, ...capacity };
   return 2 * nodes * PlanLimit.ADDRESS <= maxMessage ? PlanLimit.ADDRESS : addressBytes;

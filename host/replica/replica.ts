@@ -244,7 +244,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.#context.interpreter.versions.version;
   }
 
-  /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
+  /**
+   * Starts the replica. Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise
+   * without waiting for a leader.
+   */
   start(): Promise<void> {
     const steps = new StartSteps(this.#context, {
       parts: this.#parts,
@@ -319,7 +322,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.outboxes.whileDrained(() => this.#shutdown.stop(true));
   }
 
-  /** The constructors have had no effects. From now on, the parts write their files, and respond to their peers. */
+  /** Lets the parts write their files and respond to their peers. Their constructors have had no effects. */
   #open(): void {
     this.#parts.disk?.noticeListeners.add(this.#context.notice);
     this.#parts.outcomes?.start();

@@ -10,10 +10,10 @@ export class Shutdown {
   #resolveStopped = () => {};
   #closing: Promise<void> | undefined;
   #failure: Error | undefined;
-  /** Until then, a failure rejects the start, and is no event. */
+  /** Whether the start has ended. Until then, a failure rejects the start, and is no event. */
   #hasStarted = false;
 
-  /** @param close closes the parts. If it is graceful, pending commands get a moment, and a leader hands over */
+  /** `close` closes the parts. If it is graceful, pending commands get a moment, and a leader hands over. */
   constructor(
     private readonly events: Events,
     private readonly close: (isGraceful: boolean) => Promise<void>,

@@ -17,13 +17,13 @@ export const STANDINGS = ["wrong", "copying", "stalled", "starting", "misfit", "
 export type StandingName = (typeof STANDINGS)[number];
 
 export interface Rights {
-  /** Its node may still have a reason not to be ready, such as no leader or a hanging disk. */
+  /** Whether the standing lets a member be ready. Its node may still not be, as without a leader. */
   readonly isReady: boolean;
-  /** Whether it does the work of a leader for as long as it has that role: commands, timers, activations and `whileLeader`. */
+  /** Whether a member in the leader's role does a leader's work: commands, timers, activations and `whileLeader`. */
   readonly leads: boolean;
-  /** As the leader, it hands over to a voter with this standing, or a better one. cluster/hand-over.ts limits that. */
+  /** A leader hands over to a voter with this standing, or a better one. cluster/hand-over.ts limits that. */
   readonly handsOverTo: StandingName | undefined;
-  /** Its response to a peer that asks for its state. */
+  /** The member's response to a peer that asks for its state. */
   readonly sendsState: "now" | "later" | "never";
 }
 
@@ -40,9 +40,9 @@ export const RIGHTS: Readonly<Record<StandingName, Rights>> = {
 
 export interface Standing extends Rights {
   readonly name: StandingName;
-  /** For the operator; undefined if the member is sound. */
+  /** Why the member has this standing, for the operator; undefined if it is sound. */
   readonly reason: string | undefined;
-  /** Behind a stalled command, further ones would only fill the log: no member may get past it. */
+  /** Whether a leader may append commands. Behind a stalled command, further ones would only fill the log. */
   readonly appendsCommands: boolean;
 }
 

@@ -27,7 +27,7 @@ function hintForLostMigration(index: number): string {
 }
 
 export class StateRecovery {
-  /** `Interpreter.resumedAt` of a database that a read has found damaged. */
+  /** The value of `Interpreter.resumedAt` for the database that a read has found damaged. */
   #damagedAt: number | undefined;
 
   constructor(
@@ -36,7 +36,7 @@ export class StateRecovery {
   ) {}
 
   /**
-   * An entry could not be applied. Resolves if the state of a peer has made up for it, or all members skip the entry.
+   * Recovers from an entry that could not be applied, by a peer's state or by a skip on all members.
    * @throws the reason for stopping
    */
   async applyFailed(cause: unknown): Promise<void> {
@@ -58,7 +58,7 @@ export class StateRecovery {
     throw new Error(`${describeError(error)}. Start the member again: it then rebuilds its database`, { cause: error });
   }
 
-  /** A query, a snapshot or a digest has failed. */
+  /** Handles the error of a query, a snapshot or a digest: a damaged database is replaced by a peer's state. */
   readFailed(error: unknown): void {
     const { id, interpreter, notice, queue } = this.context;
     const { resumedAt } = interpreter;
@@ -73,7 +73,7 @@ export class StateRecovery {
     });
   }
 
-  /** @throws the error, unless a resync replaces the state */
+  /** Handles a replay that has changed an outcome. It throws the error, unless a resync replaces the state. */
   async #replayChanged(error: ChangedOutcomeError): Promise<void> {
     if (this.context.peers().length === 0) throw error;
     if (await this.options.resync.rescue()) return;

@@ -10,12 +10,12 @@ import type { Footprint } from "../../machine/footprint.js";
 const MAX_CREDIT = 1000;
 
 export class Backlog {
-  /** The runs that may leave the time unchanged before the next measurement. */
+  /** How many more runs may leave the timer's time unchanged before the next measurement. */
   #credit = 0;
   /** The credit that the present time has got, and its limit; undefined before a measurement at that time. */
   #budget: { granted: number; limit: number } | undefined;
 
-  /** Takes the footprints around one run. */
+  /** Grants credit for further runs, if the part of the state that the timer reads has changed in one run. */
   measured(before: Footprint, after: Footprint | undefined): void {
     if (after === undefined || after.digest === before.digest) return;
     // Other commands may add items for ever. Only those that this command adds itself must not raise its limit.
@@ -25,7 +25,7 @@ export class Backlog {
     this.#budget.granted += this.#credit;
   }
 
-  /** @returns whether the run counts as progress */
+  /** Notes a run of the timer's command. Returns whether it counts as progress. */
   ran(staysDue: boolean): boolean {
     if (!staysDue) this.#budget = undefined;
     else if (this.#credit === 0) return false;

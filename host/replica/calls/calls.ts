@@ -30,12 +30,12 @@ export interface CallsOptions
   readonly timeout: number;
   readonly electionTimeout: number;
   readonly keys: KeySettings | undefined;
-  /** The state has changed. */
+  /** Called when the state has changed. */
   onChange(): void;
 }
 
 export interface CallStats extends TimerCounts {
-  /** The timers that should have run a second ago. Only a leader knows any. */
+  /** The number of timers that should have run a second ago. Only a leader knows any. */
   readonly overdueTimers: number;
   /** The memory of the idempotency keys, as `keys.maxBytes` counts it. */
   readonly keyBytes: number;
@@ -97,7 +97,7 @@ export class Calls implements CallListeners {
     return this.#queryRunner.functionOf(name, "confirm")(undefined, options);
   }
 
-  /** See {@link CommandEncoder.openSession}. */
+  /** Opens a client's session. See {@link CommandEncoder.openSession}. */
   openSession(session: number, options: CallOptions): Promise<void> {
     return this.#encoder.openSession(session, options);
   }
@@ -112,7 +112,7 @@ export class Calls implements CallListeners {
     };
   }
 
-  /** The leader's work during one term. */
+  /** Runs the machine's timers during one term as the leader. */
   async runTimers(signal: AbortSignal, term: number): Promise<void> {
     this.#scheduler = new Scheduler({ ...this.#options, handlers: this.handlers, counts: this.#counts }, signal, term);
     await this.#scheduler.run();

@@ -12,7 +12,7 @@ export interface CommandOptions extends CallOptions {
   readonly key?: string | undefined;
 }
 
-/** @throws {TypeError | RangeError} */
+/** Checks the options of a command. Throws a TypeError or RangeError for a bad one. */
 export function checkCommandOptions(subject: string, options: CommandOptions): void {
   checkCallOptions(subject, options, OPTIONS);
   const { key } = options;

@@ -16,7 +16,7 @@ import type { CallLimits, CallOptions } from "./limits.js";
 import type { Submitter } from "./submitter.js";
 import type { CheckedCall } from "./validation.js";
 
-/** The option of a command that comes from a client of `connect`. A key takes precedence over it. */
+/** The key of the option that marks a command from a client of `connect`. An idempotency key takes precedence. */
 export const TICKET = Symbol("ticket");
 
 export interface RemoteOptions extends CommandOptions, DeliveryOption {
@@ -87,7 +87,7 @@ export class CommandEncoder {
     throw noRoomError(subject);
   }
 
-  /** @param session a random id. It must never be opened again, because the cluster may have dropped it meanwhile */
+  /** Opens a client's session under a random id. Never open an id twice: the cluster may have dropped it meanwhile. */
   async openSession(session: number, options: CallOptions): Promise<void> {
     await this.submitter.submit(
       "connect",
@@ -98,7 +98,7 @@ export class CommandEncoder {
   }
 }
 
-/** A client's command must not hold up the others of its batch. */
+/** Whether a command may wait until all members have it. A client's must not hold up the others of its batch. */
 function mayWait(options: RemoteOptions | undefined): boolean {
   return options?.[TICKET] === undefined;
 }

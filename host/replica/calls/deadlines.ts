@@ -3,21 +3,21 @@
 import type { MemberRuntime } from "../../member/runtime.js";
 
 export interface Timed {
-  /** Set while the call waits for its timeout. */
+  /** The timer of the call's timeout, while the call waits for it. */
   timer: SharedTimer | undefined;
-  /** Its position among the timer's calls. */
+  /** The call's position among the timer's calls. */
   slot: number;
-  /** @param reason the start of a sentence, such as "the signal was aborted" */
+  /** Ends the call with an error. `reason` is the start of a sentence, such as "the signal was aborted". */
   readonly expire: (reason: string, options?: ErrorOptions) => void;
 }
 
 interface SharedTimer {
   readonly began: number;
   readonly timeout: number;
-  /** Empty where a call has ended. */
+  /** The calls that share this timer; undefined where a call has ended. */
   readonly calls: (Timed | undefined)[];
   readonly cancel: () => void;
-  /** The timer is cancelled when this reaches 0. */
+  /** The number of calls that still wait. The timer is cancelled when this reaches 0. */
   waiting: number;
 }
 

@@ -7,14 +7,14 @@
 import type { MemoryBudget, Transfer } from "../../base/memory-budget.js";
 import { OverloadedError } from "./limits.js";
 
-/** A result up to this size is not charged: the limit on pending calls bounds those. */
+/** The largest result that is not charged to the budget: the limit on pending calls bounds those. */
 export const FREE_BYTES = 4 << 10;
-/** With each result, the expected size falls to this share, unless the result was larger. */
+/** With each result, the expected size of results falls to this share, unless the result was larger. */
 const DECAY = 0.9;
 
 export const NO_ROOM_YET = "it waits for memory for its result";
 
-/** The option with a call's {@link Delivery}. The call then resolves with its encoded result. */
+/** The key of the option with a call's {@link Delivery}. The call then resolves with its encoded result. */
 export const DELIVERY = Symbol("delivery");
 
 export interface DeliveryOption {
@@ -30,7 +30,7 @@ export class SizeEstimate {
   }
 }
 
-/** The way of one result to a remote caller. Its owner calls {@link release}, however the call ends. */
+/** The memory charge for one result to a remote caller. Its owner calls {@link release}, however the call ends. */
 export class Delivery {
   #transfer: Transfer | undefined;
 
@@ -52,7 +52,7 @@ export class Delivery {
     return bytes <= FREE_BYTES || this.#open().acquire(bytes);
   }
 
-  /** @returns the encoded result, or undefined if there is no room for it */
+  /** Encodes a result, and charges its size. Returns undefined if there is no room for it. */
   pack(result: unknown, estimate: SizeEstimate): Uint8Array | string | undefined {
     const encoded = this.encode(result);
     estimate.record(encoded.length);

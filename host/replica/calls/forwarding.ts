@@ -15,12 +15,12 @@ import { RequestKind } from "../../transport/requests/peer-requests.js";
 import { isEntry, stamp } from "../state/entry.js";
 import type { KeyLimiter } from "./key-limiter.js";
 
-/** The bytes of a request besides its entries, and those of an entry besides its own. */
+/** The bytes of a forwarding request besides its entries. */
 export const REQUEST_OVERHEAD = 8;
 export const ENTRY_OVERHEAD = 4;
 
 export class Forwarding {
-  /** Set during a {@link hold}. Resolves at its end. */
+  /** Set while {@link hold} keeps entries waiting. Resolves when that ends. */
   held: Promise<void> | undefined;
   readonly #keyLimiter: KeyLimiter;
   readonly #node: RaftNode<void>;
@@ -46,7 +46,7 @@ export class Forwarding {
     this.#timeout = timeout;
   }
 
-  /** From now on, this member takes the entries of its peers. */
+  /** Starts taking the entries that peers forward. */
   open(): void {
     this.#node.requests.handle(RequestKind.FORWARD, (request, from) =>
       this.held === undefined ? this.#receive(request, from) : this.#receiveLater(new Uint8Array(request), from),
@@ -54,7 +54,7 @@ export class Forwarding {
   }
 
   /**
-   * Lets the entries of replicas wait.
+   * Keeps the entries of all replicas waiting, other than those of {@link propose}.
    * @returns a function that ends the wait
    */
   hold(): () => void {
@@ -97,7 +97,7 @@ export class Forwarding {
     return this.#node.propose(entry);
   }
 
-  /** @returns how many entries the leader is known to have appended. Never rejects. */
+  /** Forwards entries to the leader. Resolves with how many it is known to have appended. Never rejects. */
   send(leader: NodeId, term: number, entries: readonly Uint8Array[]): Promise<number> {
     const request = new FieldWriter();
     request.u64(term);

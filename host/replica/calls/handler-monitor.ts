@@ -14,7 +14,7 @@ export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
   readonly electionTimeout: number;
   readonly notices: Notices;
-  /** Gets every error of a command or a query. */
+  /** Called with every error of a command or a query. */
   onThrow?(error: unknown): void;
 }
 
@@ -25,7 +25,7 @@ export class HandlerMonitor {
     return this.options.runtime.now();
   }
 
-  /** @param ms the time until the handler returned, during which nothing else ran */
+  /** Reports a handler that has blocked the member for too long. `ms` is the time until it returned. */
   took(kind: HandlerKind, name: string, ms: number): void {
     const { electionTimeout } = this.options;
     if (ms <= electionTimeout) return;
@@ -36,7 +36,7 @@ export class HandlerMonitor {
     });
   }
 
-  /** An error that the handler has thrown on purpose gives no notice. */
+  /** Reports a handler's error if it looks like a bug. An error that was thrown on purpose gives no notice. */
   threw(kind: "command" | "query", name: string, error: unknown): void {
     this.options.onThrow?.(error);
     if (!isBug(error)) return;
@@ -59,7 +59,7 @@ export class HandlerMonitor {
   }
 }
 
-/** The errors that `simulate` reports: those of an engine, and results that are not plain data. */
+/** Whether an error is one that `simulate` reports: an engine's error, or a result that is not plain data. */
 function isBug(error: unknown): boolean {
   try {
     return hasEngineMessage(error) || error instanceof DataError;

@@ -9,17 +9,17 @@ import { BYTES_PER_KEY, keyFieldsOf, markRoom } from "../state/deduplication.js"
 import { decodeEntry, type Entry, EntryKind, kindOfEntry } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
 
-/** Outcomes may grow at any time. Beyond a few commands in flight, each needs this much free memory. */
+/** The free memory that each keyed command in flight needs, beyond the first few: outcomes may grow at any time. */
 const BYTES_PER_CALL = 64 << 10;
 const MIN_IN_FLIGHT = 16;
-/** A command is not refused while this share of the memory is free, however large its outcomes have been. */
+/** A keyed command is not refused while this share of the keys' memory is free, however large its outcomes were. */
 const MAX_UNUSED_SHARE = 1 / 8;
 
 export class KeyLimiter {
-  /** In the order of the log. */
+  /** The memory that is reserved for keyed commands in flight, in the order of the log. */
   #reservations: { readonly index: number; readonly bytes: number }[] = [];
   #reservedBytes = 0;
-  /** The term of the reservations. */
+  /** The term in which the reservations were made. */
   #term = 0;
 
   constructor(
@@ -53,7 +53,7 @@ export class KeyLimiter {
     this.#reservedBytes = this.#reservations.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** @returns false if the entry must wait */
+  /** Marks whether there is room for an entry's key, and reserves it. Returns false if the entry must wait. */
   #mark(entry: Entry, index: number, used: number): boolean {
     const { key, maxBytes } = keyFieldsOf(entry);
     const expected = this.interpreter.deduplication.outcomeBytes.get(entry.name);

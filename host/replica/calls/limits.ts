@@ -6,7 +6,7 @@ import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import { Deadlines, type Timed } from "./deadlines.js";
 
-/** The limit on the inputs of all pending calls. */
+/** The most bytes that the inputs of all pending calls may have together. */
 const MAX_PENDING_BYTES = 64 << 20;
 
 /** The limits on how long a command or a query waits. */
@@ -21,7 +21,7 @@ export interface CallerOption<Caller = unknown> {
   readonly caller?: Caller | undefined;
 }
 
-/** The call's time or signal ended before anything had happened, and nothing will. */
+/** The call timed out or was aborted before anything had happened, and it will never take effect. */
 export class NotAppliedError extends RaftError {
   override readonly name = "NotAppliedError";
   readonly definite = true;
@@ -51,7 +51,7 @@ export interface Admission extends Timed {
   readonly signal: AbortSignal | undefined;
 }
 
-/** One listener serves all calls with the same signal. */
+/** The pending calls with the same abort signal, which share one listener. */
 interface Subscription {
   readonly calls: Set<Admission>;
   readonly abort: () => void;
@@ -155,7 +155,7 @@ export class CallLimits {
   }
 }
 
-/** @throws {TypeError | RangeError} */
+/** Checks the options of a call. Throws a TypeError or RangeError for a bad one. */
 export function checkCallOptions(subject: string, options: CallOptions, fields: readonly string[]): void {
   expectObject(`${subject} takes one input and then options, but its second argument`, options);
   if ("caller" in options)

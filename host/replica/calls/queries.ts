@@ -32,7 +32,7 @@ import type { CheckedCall } from "./validation.js";
 
 /** ms before the queries that could not run are tried again. */
 const RETRY_MS = 20;
-/** Heartbeats and commands get a tick each time that queries have taken this many ms. */
+/** The time slice of queries: after this many ms of them, heartbeats and commands get a tick. */
 const SLICE_MS = 5;
 const OPTIONS = ["timeout", "signal", "consistency"];
 
@@ -45,7 +45,7 @@ export interface QueryOptions extends CallOptions {
   readonly consistency?: "linearizable" | "local" | undefined;
 }
 
-/** "confirm" only waits until the query could run. "refresh" gives an {@link EncodedResult}, and counts against no limit. */
+/** Why a query runs. "confirm" only waits until it could. "refresh" gives an {@link EncodedResult}, without limits. */
 type Purpose = "call" | "confirm" | "refresh";
 
 export interface EncodedResult {
@@ -68,7 +68,7 @@ interface Pending extends EncodedQuery {
   admission: Admission | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  /** Why it has not run yet. */
+  /** Why the query has not run yet. */
   obstacle: string;
   hasAskedForRoom: boolean;
 }
@@ -80,11 +80,11 @@ export interface QueriesOptions {
   readonly store: StateStore;
   /** Whether the program has the code of several versions. */
   readonly hasPrevious: boolean;
-  /** An earlier run of this member has applied the log up to here. */
+  /** The index up to which an earlier run of this member has applied the log. */
   readonly replayEnd: number;
   /** Whether the state has everything that was committed before this start. */
   hasSynced(): boolean;
-  /** See `Upgrades.failureSummary`. */
+  /** Why the program's version cannot be activated, if it cannot. See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
@@ -100,7 +100,7 @@ export class QueryRunner {
   /** The queries that wait for a time slice, in the order of their arrival. */
   readonly #deferred = new Set<Pending>();
   readonly #estimates = new Map<string, SizeEstimate>();
-  /** The ms that queries have taken since the last pause. */
+  /** The ms that queries have taken in the present time slice. */
   #spent = 0;
   #isSliceScheduled = false;
   #cancelRetry: (() => void) | undefined;
@@ -202,7 +202,7 @@ export class QueryRunner {
     return node.health.isDamaged && !node.status.running;
   }
 
-  /** After a restart, the state may lack commands that this member had completed, and only a leader can commit them again. */
+  /** Whether the state still lacks commands that this member had completed before its restart. */
   #isReplaying(): boolean {
     const { hasSynced, interpreter, replayEnd } = this.#options;
     return Math.max(interpreter.index, interpreter.storedIndex) < replayEnd && !hasSynced();
@@ -301,7 +301,7 @@ export class QueryRunner {
     this.#settle(pending, outcome);
   }
 
-  /** Only the time until the handler returns blocks the member. */
+  /** Runs a query on a durable store. Only the time until the handler returns counts as blocking the member. */
   #runDurably(pending: Pending, { isolation }: Durability, begun: number): MaybePromise<void> {
     const { handlers, runtime } = this.#options;
     const finish = (outcome: Outcome) => {
@@ -342,10 +342,7 @@ export class QueryRunner {
     return { error: detachError(error) };
   }
 
-  /**
-   * A result in a form that shares nothing with the state.
-   * @throws {DataError}
-   */
+  /** A query's result in a form that shares nothing with the state. Throws a DataError unless it is plain data. */
   #detach(pending: Pending, result: unknown, begun: number): Outcome {
     const { delivery, name, purpose } = pending;
     const subject = `query "${name}"`;
@@ -365,7 +362,7 @@ export class QueryRunner {
     return estimate;
   }
 
-  /** A durable store has no contents before the first activation, and may be of a later version than the entries that are replayed. */
+  /** Whether the store fits the running code. A durable one may still be empty, or ahead of a replay's version. */
   #fitsCode(): boolean {
     const { hasPrevious, interpreter, store } = this.#options;
     if (store.durability === undefined) return true;

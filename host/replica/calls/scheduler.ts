@@ -28,20 +28,20 @@ import { Throttle } from "./throttle.js";
 const CLOCK_CHECK_MS = 1000;
 /** The pause while the leader cannot append. */
 const RETRY_MS = 20;
-/** The pause after a failure doubles from the first to the second. */
+/** The first pause after a timer's failure. It doubles up to `MAX_BACKOFF_MS`. */
 const MIN_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 30_000;
-/** A command may stay due once or twice without a fault, such as when it compares times with `<`. */
+/** The runs in a row that leave a timer due before a notice. One or two are no fault, as with a `<` on times. */
 const RUNS_BEFORE_NOTICE = 3;
-/** A stuck command is measured again, because another one may have removed its obstacle. */
+/** A stuck timer is measured again once in this many runs, because another command may have removed its obstacle. */
 const STAYS_PER_MEASUREMENT = 4;
 /** A timer is overdue this many ms after its time. */
 const OVERDUE_MS = 1000;
 
-/** By command, since this member's start. */
+/** The counts of timers' runs and errors since this member's start, by command. */
 export interface TimerCounts {
   readonly timerRuns: Map<string, number>;
-  /** The command threw, or its function in `due` failed. */
+  /** By command, how often it threw, or its function in `due` failed. */
   readonly timerErrors: Map<string, number>;
 }
 
@@ -59,11 +59,11 @@ export interface SchedulerOptions {
 
 interface Backoff {
   readonly failures: number;
-  /** The failures since the last error. */
+  /** The runs in a row that have left the timer due without throwing. */
   readonly stays: number;
-  /** The command's time after its last run. */
+  /** The time at which the timer was due after its last run. */
   readonly time: number | undefined;
-  /** By the monotonic clock. */
+  /** When the pause ends, on the monotonic clock. */
   readonly until: number;
 }
 
@@ -71,10 +71,10 @@ export class Scheduler {
   readonly #options: SchedulerOptions;
   readonly #signal: AbortSignal;
   readonly #term: number;
-  /** Marks the entry that opens this scheduler's session. */
+  /** The value by which this scheduler recognizes the entry that opens its session. */
   readonly #nonce: string;
   readonly #throttle: Throttle;
-  /** By command. */
+  /** The time at which each timer is due, by command. */
   readonly #times = new Map<string, number>();
   readonly #backoffs = new Map<string, Backoff>();
   readonly #backlogs = new Map<string, Backlog>();
@@ -85,7 +85,7 @@ export class Scheduler {
   #session = 0;
   #sequence = 0;
 
-  /** @param signal aborted at the end of the term */
+  /** `signal` is aborted at the end of the term. */
   constructor(options: SchedulerOptions, signal: AbortSignal, term: number) {
     this.#options = options;
     this.#signal = signal;
@@ -209,7 +209,7 @@ export class Scheduler {
     return versions.run({ kind: "due", name, bundle }, () => dueTime(versions.machine, name, state));
   }
 
-  /** @returns false if the leader cannot append at present */
+  /** Holds other commands back, applies the log, and runs a timer if due. False if the leader cannot append now. */
   async #fire(name: string): Promise<boolean> {
     const { forwarding, node } = this.#options;
     if (!this.#leads()) return false;
@@ -229,7 +229,7 @@ export class Scheduler {
     }
   }
 
-  /** @param lastIndex the log is applied up to here, and other commands wait until `release` */
+  /** Runs a timer's command if it is due. The log is applied up to `lastIndex`; other commands wait for `release`. */
   async #runIfDue(name: string, lastIndex: number, release: () => void): Promise<boolean> {
     const backlog = this.#backlogs.get(name) ?? new Backlog();
     this.#backlogs.set(name, backlog);
@@ -251,7 +251,7 @@ export class Scheduler {
     return true;
   }
 
-  /** @returns undefined if the timer fails, which the next reading reports */
+  /** Hashes the part of the state that a timer reads; undefined if the timer fails, which the next reading reports. */
   async #footprint(name: string): Promise<Footprint | undefined> {
     const { queue, runtime, store } = this.#options;
     const read = (state: unknown) => this.#dueTime(name, state);
@@ -268,7 +268,7 @@ export class Scheduler {
     return !this.#signal.aborted && node.isLeader && node.term === this.#term && !node.isCorrupt;
   }
 
-  /** A lone member confirms a read at once, while its disk may still be busy. */
+  /** Waits for a round of commits. A lone member confirms a read at once, while its disk may still be busy. */
   async #commitRound(): Promise<void> {
     const { node, runtime } = this.#options;
     await node.read("index");

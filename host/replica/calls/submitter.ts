@@ -26,15 +26,15 @@ import { type Admission, type CallLimits, type CallOptions, NotAppliedError } fr
 
 /** ms before a batch is sent again that the leader did not take. */
 const RETRY_MS = 10;
-/** Slots before the head are dropped when there are this many, and no more after it. */
+/** The slots of completed commands are dropped when there are this many, and no more slots after them. */
 const MIN_DROPPED_SLOTS = 1024;
 
-/** One object and no closure for each command: thousands are in flight, and each garbage collection copies them. */
+/** A command without an outcome. It is one object, without closures, because thousands are in flight. */
 class Pending implements Admission {
   timer: Admission["timer"];
   slot = 0;
   sequence = 0;
-  /** Whether it may be in a log. */
+  /** Whether the command has been sent, and so may be in a log. */
   isSent = false;
 
   constructor(
@@ -62,7 +62,7 @@ export interface SubmitterOptions {
   readonly forwarding: Forwarding;
   readonly versions: Versions;
   readonly limits: CallLimits;
-  /** See `Upgrades.failureSummary`. */
+  /** Why the program's version cannot be activated, if it cannot. See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
   readonly runtime: MemberRuntime;
 }
@@ -70,16 +70,16 @@ export interface SubmitterOptions {
 export class Submitter implements SessionClient {
   session = 0;
   readonly #options: SubmitterOptions;
-  /** By sequence number, from `#base` on; empty once a command is done. */
+  /** The pending commands by sequence number, from `#base` on; undefined once a command is done. */
   #slots: (Pending | undefined)[] = [];
   #base = 1;
-  /** The lowest sequence number without an outcome, and the next one to send in this term. */
+  /** The lowest sequence number without an outcome. */
   #head = 1;
   #cursor = 1;
   /** Commands that the cluster's version of the machine does not have yet. */
   readonly #parked = new Set<Pending>();
   #term = 0;
-  /** Marks this replica's entry that opens a session. */
+  /** The value by which this replica recognizes its entry that opens a session. */
   #nonce: string | undefined;
   #isRegistering = false;
   /** The batch in flight, or the pause before a retry. A response to any other batch is out of date. */
@@ -95,6 +95,7 @@ export class Submitter implements SessionClient {
   }
 
   /**
+   * Submits a command's entry, and resolves with its result.
    * @param mayPark whether a command waits until all members have it
    * @param pack replaces the result, before the next command's is made
    */
@@ -196,7 +197,7 @@ export class Submitter implements SessionClient {
     this.wake();
   }
 
-  /** Call this regularly. Commands do not wait for an activation that has failed. */
+  /** Rejects the commands that wait for a version whose activation has failed. Call this regularly. */
   refuseParked(): void {
     const failure = this.#parked.size === 0 ? undefined : this.#options.activationFailure();
     if (failure !== undefined) for (const pending of this.#parked) this.#refuse(pending, failure);
@@ -323,7 +324,7 @@ export class Submitter implements SessionClient {
   }
 
   /**
-   * The leader has taken the first `count` entries of a batch.
+   * Notes that the leader has taken the first `count` entries of a batch.
    * @param commands undefined if it was the registration
    */
   #appended(commands: readonly Pending[] | undefined, count: number): void {
@@ -375,7 +376,7 @@ export class Submitter implements SessionClient {
   }
 }
 
-/** @returns the release that an entry needs, if the cluster's version is older */
+/** Says which release an entry needs, if the cluster's version is older; otherwise undefined. */
 function checkRelease(entry: Uint8Array, clusterVersion: number): string | undefined {
   if (clusterVersion >= ClusterVersion.V0_4) return undefined;
   if (hasCaller(entry)) return "a command with a caller needs metalraft 0.4.0";

@@ -1,12 +1,12 @@
 /** Limits work that follows each change of the state to a share of the time. Cheap or rare work never waits. */
 
 const DEFAULT_SHARE = 0.1;
-/** The work that may be done at once after a quiet time. */
+/** The ms of work that may be done at once after a quiet time. */
 const BURST_MS = 50;
 const MAX_DELAY_MS = 1000;
 
 export class Throttle {
-  /** The time at which all work so far is paid for. */
+  /** The time until which the work so far has used up its share of time. */
   #paidAt = Number.NEGATIVE_INFINITY;
 
   constructor(

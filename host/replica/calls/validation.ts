@@ -10,7 +10,7 @@ import { type CallerOption, type CallLimits, markSlowCheck, NotAppliedError } fr
 
 export type CallFunction<Options> = (input?: unknown, options?: Options) => Promise<unknown>;
 /**
- * A call after its schemas.
+ * The function that continues a call after its schemas have accepted it.
  * @param input the schema's output
  * @param given for a call with a key, the input before the schema
  * @param caller in CBOR. The options no longer have it
@@ -118,7 +118,7 @@ function encodeCaller(caller: unknown, subject: string): MaybePromise<Uint8Array
   return encoding;
 }
 
-/** Anything but an object is left for the check of the options. */
+/** A call's options without `caller`. Anything but an object is left for the check of the options. */
 function withoutCaller<Options>(options: (Options & CallerOption) | undefined): Options | undefined {
   if (typeof options !== "object" || options === null || !("caller" in options)) return options;
   const { caller: _, ...rest } = options;

@@ -41,7 +41,7 @@ export interface WatchesOptions extends Pick<QueriesOptions, "handlers" | "inter
 export class Watches implements ChangeListener {
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #freshByTag = new TagIndex<Subscription>();
-  /** It has every stale subscription with a caller. Fresh ones stay until they are found, which saves work in each round. */
+  /** The subscriptions by caller. It has all stale ones; fresh ones stay until they are found, which saves work. */
   readonly #byCaller = new TagIndex<Subscription>();
   readonly #refreshes: RefreshQueue<Subscription>;
   readonly #lag: LagMonitor;
@@ -59,13 +59,14 @@ export class Watches implements ChangeListener {
     return this.#size;
   }
 
-  /** Each watcher gets its own copy of a result. */
+  /** Yields the results of a live query as values. Each watcher gets its own copy. */
   async *values(name: string, input: unknown, options?: QueryOptions & CallerOption): AsyncGenerator<unknown, void> {
     for await (const { bytes } of this.results(name, input, options)) yield decodeData(bytes);
   }
 
   /**
-   * Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start.
+   * Yields a live query's results until the signal is aborted or the replica stops. The time limit and the consistency
+   * apply to the start.
    * @param budget pays for the latest result. Without room, the live query fails with an OverloadedError
    * @param onSlow called with the ms of each slow run, and at the start if there was one recently
    */
@@ -221,7 +222,7 @@ export class Watches implements ChangeListener {
     if (subscription.state !== "ended") this.#markStale(subscription);
   }
 
-  /** @param response the outcome, if the call is a command */
+  /** The tags of a call. `response` is its encoded outcome, if the call is a command. */
   #tagsOf({ caller, input, name }: EncodedQuery, response?: Uint8Array): CallTags {
     const { handlers, interpreter } = this.options;
     const { machine } = interpreter.versions;
@@ -232,7 +233,7 @@ export class Watches implements ChangeListener {
   }
 }
 
-/** The order of a caller's fields does not count. A collision only lets a query run earlier. */
+/** A hash of a caller that ignores the order of its fields. A collision only lets a query run earlier. */
 function callerKeyOf(caller: Uint8Array): string {
   const { high, low } = hashOf(decodeData(caller));
   return `${low} ${high}`;

@@ -8,14 +8,14 @@ import { MemberRole } from "../../core/abi.js";
 import type { ProgramContext } from "../context.js";
 import type { PeerMonitor } from "./peer-monitor.js";
 
-/** A member is behind from the first lag on, and until its lag is below the second. The gap keeps its readiness from flickering. */
+/** The lag from which a member counts as behind. It stays so until a lower limit, so its readiness does not flicker. */
 export const BEHIND_MS = 5000;
 const RECOVERED_MS = 1000;
 
 export class ApplyLag {
   /** Why this member is behind; undefined if it is not. */
   fault: string | undefined;
-  /** Oldest first. */
+  /** The indexes that a majority had applied at earlier checks, with their times, oldest first. */
   #marks: { readonly index: number; readonly time: number }[] = [];
   /** The ms in which this member could apply entries. Marks have their time from this clock. */
   #clock = 0;
@@ -26,7 +26,7 @@ export class ApplyLag {
     private readonly monitor: PeerMonitor,
   ) {}
 
-  /** Call this after each round of the peer monitor. */
+  /** Measures the lag, and decides whether this member is behind. Call this after each round of the peer monitor. */
   check(): void {
     const { id, notices, phases, standing } = this.context;
     const lag = this.#measure();

@@ -10,15 +10,18 @@ import type { ProgramContext } from "../context.js";
 import type { PeerSubscriber } from "./peer-monitor.js";
 import type { Poll, PollResponse } from "./peer-status.js";
 
-/** Clocks that differ by less agree. */
+/** Members' clocks count as agreeing if they differ by less than this. */
 export const CLOCK_TOLERANCE_MS = 30_000;
-/** Election timeouts for which a peer's clock counts as ahead. It may have been corrected since, and a time that is too late cannot be taken back. */
+/**
+ * The election timeouts for which a peer's time counts, if it is ahead. It may have been corrected since, and a time
+ * that is too late cannot be taken back.
+ */
 const SAMPLE_TIMEOUTS = 3;
 
 interface Sample {
   /** The peer's time of day minus this member's. */
   readonly offset: number;
-  /** On the monotonic clock. */
+  /** When the peer's time arrived, on the monotonic clock. */
   readonly takenAt: number;
 }
 
@@ -34,7 +37,7 @@ export class ClusterClock implements PeerSubscriber {
     this.#context = context;
   }
 
-  /** @returns undefined until a majority has told its time, also after this member's clock was set */
+  /** The time to stamp on entries; undefined until a majority has told its time, also after this clock was set. */
   now(): number | undefined {
     const own = this.#read();
     this.#lead ??= this.#measureLead();
@@ -46,14 +49,14 @@ export class ClusterClock implements PeerSubscriber {
     return { time: this.#context.runtime.timeOfDay() };
   }
 
-  /** A peer whose release tells no time counts as agreeing. */
+  /** Notes the time in a peer's response. A peer whose release tells no time counts as agreeing. */
   polled(peer: NodeId, _: Poll, { time }: PollResponse): void {
     const own = this.#read();
     this.#samples.set(peer, { offset: (time ?? own) - own, takenAt: this.#context.runtime.now() });
     this.#lead = undefined;
   }
 
-  /** Gives a notice when a problem begins. */
+  /** Compares this member's clock with the others, and emits a notice when a problem begins. */
   check(): void {
     const { id, interpreter, notices } = this.#context;
     this.#lead = this.#measureLead();
@@ -94,7 +97,7 @@ export class ClusterClock implements PeerSubscriber {
     return isRecent ? sample.offset : Math.min(sample.offset, 0);
   }
 
-  /** Only voters count: a leader is sure to reach a majority of them. */
+  /** How far this clock is ahead of a majority of the voters, whom a leader is sure to reach. */
   #measureLead(): number | undefined {
     const { id, node } = this.#context;
     const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);

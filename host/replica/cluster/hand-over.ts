@@ -18,9 +18,9 @@ export const SUCCESSOR_HOLD_MS = 600_000;
 const STALL_REPORT_TIMEOUTS = 5;
 
 export class HandOver implements PeerSubscriber {
-  /** See `ProgramStatus.handedOverIn`. */
+  /** The latest term in which this member has begun a hand-over because it was stalled or behind. */
   handedOverIn: number | undefined;
-  /** The latest term that this member has got through such a hand-over. */
+  /** The latest term in which this member got the lead from a stalled or slow leader. */
   #inheritedTerm = 0;
   #holdsUntil = Number.NEGATIVE_INFINITY;
 
@@ -37,7 +37,7 @@ export class HandOver implements PeerSubscriber {
     this.#hold(SUCCESSOR_HOLD_MS);
   }
 
-  /** Call this regularly, and when the leader changes. If a transfer fails, the next call tries again. */
+  /** Hands over the lead if the standing says so. Call this regularly, and when the leader changes: it also retries. */
   check(): void {
     const { node, runtime, standing } = this.context;
     const { appendsCommands, handsOverTo, leads } = standing();
@@ -65,7 +65,7 @@ export class HandOver implements PeerSubscriber {
   }
 }
 
-/** Releases before 0.7.0 report no standing. */
+/** The standing in a peer's status. Releases before 0.7.0 report none, so it is inferred for them. */
 function standingIn({ canSendState, hasWrongState, standing }: ProgramStatus): StandingName {
   if (standing !== undefined) return standing;
   if (hasWrongState === true) return "wrong";

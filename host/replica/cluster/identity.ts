@@ -5,7 +5,7 @@ import { IdentityMonitor } from "../../node/monitors/identity-monitor.js";
 import type { ProgramContext } from "../context.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 
-/** @param proposeEntry resolves when the entry is committed */
+/** Makes the monitor that agrees on the cluster's identity. `proposeEntry` resolves when the entry is committed. */
 export function monitorIdentity(
   { interpreter, node, queue, record, runtime }: ProgramContext,
   proposeEntry: (entry: Uint8Array) => Promise<void>,

@@ -20,7 +20,7 @@ export interface LeaderDuties {
 }
 
 interface LeadershipOptions {
-  /** The leader's duties have failed unexpectedly. It tries again. */
+  /** Called when the leader's duties have failed unexpectedly. The leader then tries again. */
   onStuck(message: string): void;
 }
 
@@ -28,7 +28,7 @@ interface LeadershipOptions {
 interface LeaderTerm {
   readonly term: number;
   readonly controller: AbortController;
-  /** The state has all commands of earlier terms. */
+  /** Whether the state has all commands of earlier terms. */
   isReady: boolean;
 }
 
@@ -55,7 +55,7 @@ export class Leadership {
     });
   }
 
-  /** Call this when the leader changes, or this member's standing may have changed. */
+  /** Begins or ends a term as the leader. Call this when the leader changes, or this member's standing may have. */
   changed(): void {
     const { node, signal, standing } = this.#context;
     const term = node.isLeader && !signal.aborted && standing().leads ? node.term : undefined;

@@ -35,19 +35,19 @@ interface JoinRequest {
 }
 
 interface Guard {
-  /** See {@link Response.base}. Undefined before the first response. */
+  /** The configuration's index that the leader last reported ({@link Response.base}); undefined before that. */
   readonly base: number | undefined;
 }
 
-/** Without `isDone` or `error`, the request is to be repeated. */
+/** The response to a request to join or leave. Without `isDone` or `error`, the request is to be repeated. */
 interface Response {
   /** The index of the leader's committed configuration, if the request named an older one. */
   readonly base?: number;
-  /** The leader has done its part. */
+  /** Whether the leader has done its part of the change. */
   readonly isDone?: boolean;
-  /** Why it never will. */
+  /** Why the leader will never make the change. */
   readonly error?: string;
-  /** From a member that does not lead: the one to ask. */
+  /** The member to ask instead. Only a member that does not lead sets this. */
   readonly leader?: Member;
   /** What holds the request up for now. If the time runs out, the error names it. */
   readonly obstacle?: string;
@@ -66,7 +66,7 @@ interface StateSource {
 }
 
 export class MemberChanges {
-  /** Whether this successor has started as a voter, and does not know yet that it will stay one. */
+  /** Whether this member, which replaces another, has started as a voter, and does not know yet that it stays one. */
   #isUnconfirmed = false;
   readonly #context: ProgramContext;
   readonly #versions: Versions;
@@ -80,7 +80,7 @@ export class MemberChanges {
     this.#versions = versions;
   }
 
-  /** From now on, this member responds to the requests of its peers. */
+  /** Starts responding to peers' requests to join and leave. */
   open(): void {
     const context = this.#context;
     serve<JoinRequest & Guard, Response>(context, RequestKind.JOIN, (request, from) =>
@@ -101,7 +101,7 @@ export class MemberChanges {
   }
 
   /**
-   * Resolves when this replica is a voter.
+   * Joins the cluster, and resolves when this replica is a voter.
    * @param admit called before each attempt; resolves with whether the replica may take part
    */
   async join(
@@ -126,9 +126,9 @@ export class MemberChanges {
   }
 
   /**
-   * For a successor that is a voter by its own log. That entry may be uncommitted, and the next leader may drop it.
-   * No leader promotes a successor by itself, so this one then asks again. The start does not wait for that, because it
-   * needs no leader.
+   * Confirms that a successor, which is a voter by its own log, stays one. That entry may be uncommitted, and the next
+   * leader may drop it. No leader promotes a successor by itself, so this one then asks again. The start does not wait
+   * for that, because it needs no leader.
    */
   async confirmPromotion(request: JoinRequest): Promise<void> {
     const { heartbeat, node, runtime, signal } = this.#context;
@@ -143,7 +143,7 @@ export class MemberChanges {
     this.#isUnconfirmed = false;
   }
 
-  /** A member that has joined knows only its contact's address. If all members have moved, that one leads to the others. */
+  /** Finds the cluster through the contact, the only address that a joined member knows after all have moved. */
   async findCluster(contact: (signal: AbortSignal) => Promise<Member>): Promise<void> {
     const { electionTimeout, id, node, runtime, signal, transport } = this.#context;
     for (;;) {
@@ -160,7 +160,7 @@ export class MemberChanges {
     }
   }
 
-  /** Resolves when the removal of this replica is committed. */
+  /** Asks the leader to remove this replica. Resolves when the removal is committed. */
   async leave(limits: ChangeLimits): Promise<void> {
     const { id, node } = this.#context;
     const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
@@ -231,7 +231,7 @@ export class MemberChanges {
     }
   }
 
-  /** @returns the response to a request that may be older than the configuration */
+  /** The response to a request that may be older than the configuration; undefined if the request is current. */
   #checkBase({ base }: Guard): Response | undefined {
     const { index } = this.#context.node.configuration();
     return base !== undefined && base >= index ? undefined : { base: index };

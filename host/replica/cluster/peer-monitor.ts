@@ -12,24 +12,24 @@ import type { ProgramContext } from "../context.js";
 import type { MachineVersion } from "../state/versions.js";
 import type { OutcomeRange, Poll, PollResponse, ProgramStatus } from "./peer-status.js";
 
-/** One poll for the status, and one for each of the two laps that the journal may span. */
+/** The most polls of one peer in a full comparison: one for its status, and one for each of the journal's two laps. */
 const MAX_POLLS = 3;
 
-/** A part that has a share in the exchange. Subscribers do not depend on their order. */
+/** A part of the replica that takes part in the polls between members. Subscribers do not depend on their order. */
 export interface PeerSubscriber {
-  /** A peer's status has arrived, in a poll or in a response. */
+  /** Called when a peer's status has arrived, in a poll or in a response. */
   learn?(peer: NodeId, status: ProgramStatus): void;
   /** The outcomes that the next poll of a peer should compare. Only one subscriber may have this. */
   nextRange?(peer: NodeId, status: ProgramStatus | undefined): OutcomeRange | undefined;
-  /** Its share of the response to a poll. */
+  /** Returns this subscriber's fields of the response to a poll. */
   respond?(poll: Poll): Omit<PollResponse, "status">;
-  /** A response has arrived, and all subscribers have learned its status. */
+  /** Called when a poll's response has arrived, and all subscribers have learned its status. */
   polled?(peer: NodeId, poll: Poll, response: PollResponse): void;
 }
 
 export interface PeerMonitorOptions {
   ownStatus(): ProgramStatus;
-  /** Asks a member of 0.2.0. */
+  /** Asks a member of release 0.2.0, which has no polls, for its machine's version. */
   versionOf(peer: NodeId): Promise<MachineVersion | undefined>;
 }
 
@@ -46,7 +46,7 @@ export class PeerMonitor {
     this.#options = options;
   }
 
-  /** From now on, this member responds to polls. */
+  /** Starts responding to the polls of peers. */
   open(subscribers: readonly PeerSubscriber[]): void {
     this.#subscribers = subscribers;
     serve<Poll, PollResponse>(this.#context, RequestKind.PROGRAM, async (poll, from) => {
@@ -68,7 +68,7 @@ export class PeerMonitor {
     return [id, ...peers()].map((each) => [each, each === id ? this.#options.ownStatus() : this.#statuses.get(each)]);
   }
 
-  /** Repeats rounds until the replica stops. */
+  /** Polls all peers once in each election timeout, until the replica stops. */
   async run(afterRound: () => void): Promise<void> {
     const { electionTimeout, runtime, signal } = this.#context;
     while (!signal.aborted) {
@@ -95,7 +95,7 @@ export class PeerMonitor {
     await Promise.all(this.#context.peers().map(compare));
   }
 
-  /** Begins a round, unless one has just begun. */
+  /** Polls all peers now, unless a round of polls has just begun. */
   hurry(): void {
     const { heartbeat, runtime } = this.#context;
     if (runtime.now() - this.#lastRound >= heartbeat) void this.round();

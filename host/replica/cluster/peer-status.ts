@@ -9,59 +9,62 @@ import type { MachineVersion } from "../state/versions.js";
 import type { MemberPlatform } from "./platforms.js";
 
 export interface CodeStatus {
-  /** Of the machine that runs. */
+  /** The version of the machine that the member runs. */
   readonly version: number;
   /** By command, a hash of its source text. */
   readonly sources: ReadonlyMap<string, number>;
-  /** The member has recorded its outcomes up to here. */
+  /** The index up to which the member has recorded its outcomes. */
   readonly index: number;
 }
 
-/** A member of 0.2.0 tells only its release. */
+/** What a member tells its peers about its program and its state. A member of 0.2.0 tells only its release. */
 export interface ProgramStatus {
   readonly release: MachineVersion;
   readonly code?: CodeStatus;
-  /** The log up to here may not reproduce its state. See `Interpreter.resumedAt`. */
+  /** The index up to which the log may not reproduce the member's state. See `Interpreter.resumedAt`. */
   readonly resumedAt?: number;
-  /** Its state has at least the entries up to here. */
+  /** The member's state has at least the entries up to this index. */
   readonly stateIndex?: number;
   readonly failedActivations?: Facts["failedActivations"];
   readonly skipped?: Facts["skipped"];
-  /** Its store was there before the cluster. */
+  /** Whether the member's store had contents before the cluster existed. */
   readonly hasFirstState?: boolean;
-  /** Its last rehearsal has failed, and the next is not due yet. */
+  /** Whether the last dry run of the member's migration has failed, and the next is not due yet. */
   readonly cannotMigrate?: boolean;
-  /** Whether the bundle of its release may be activated. */
+  /** Whether the bundle of the member's release may be activated. */
   readonly bundleState?: BundleState | undefined;
-  /** Its outcomes up to here are those of the deployed program, and not of a `previous`. Infinite while it runs the active version as its own. */
+  /**
+   * The index up to which the member's outcomes are those of the deployed program, and not of a `previous`. Infinite
+   * while it runs the active version as its own.
+   */
   readonly deployedUpTo?: number;
-  /** It has run a wrong `previous`, and is not healed yet. */
+  /** Whether the member has run a wrong `previous`, and is not healed yet. */
   readonly hasWrongState?: boolean;
-  /** It knows of members that differ in an outcome or in their states. */
+  /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference?: boolean;
   readonly platform?: MemberPlatform | undefined;
-  /** The latest order that it knows. Releases before 0.6.0 follow none. */
+  /** The latest resync order that the member knows. Releases before 0.6.0 follow none. */
   readonly resync?: ResyncOrder;
-  /** It is pending, but has copied the source of that order already. Release 1.0.0 omits this. */
+  /** Whether the member has copied the resync's source already, though it is not done. Release 1.0.0 omits this. */
   readonly hasResyncCopy?: boolean;
-  /** Its state is of the active version and follows the log, so it can be the source of a resync. */
+  /** Whether the member's state is of the active version and follows the log, so it can be a resync's source. */
   readonly canSendState?: boolean;
-  /** Releases before 0.7.0 leave out the following. */
+  /** The member's standing: what it may do now. Releases before 0.7.0 leave out this field and the later ones. */
   readonly standing?: StandingName;
-  /** Its machine has applied the log up to here. */
+  /** The index up to which the member's machine has applied the log. */
   readonly appliedIndex?: number;
-  /** Why its release is not activated: its bundle is refused, or its migration fails. */
+  /** Why the member's release is not activated: its bundle is refused, or its migration fails. */
   readonly activationFailure?: string | undefined;
-  /** `MigrationError.summary`, if its migration fails. */
+  /** The `MigrationError.summary`, if the member's migration fails. */
   readonly migrationSummary?: string | undefined;
-  /** The values of its METALRAFT_SKIP, and by "INDEX.SEED" its verdict on each request that it knows. */
+  /** The values of the member's METALRAFT_SKIP. */
   readonly skipValues?: readonly string[];
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;
-  /** The latest term in which it has begun a hand-over because it was stalled or behind. Release 0.7.0 omits it. */
+  /** The last term in which the member began a hand-over because it was stalled or behind. Release 0.7.0 omits it. */
   readonly handedOverIn?: number | undefined;
 }
 
-/** Slots of the journal of outcomes, with their hash. */
+/** A range of indexes in the journal of outcomes, with the hash of its slots. */
 export interface OutcomeRange {
   readonly first: number;
   readonly last: number;
@@ -72,16 +75,16 @@ export interface Poll {
   readonly status: ProgramStatus;
   /** The outcomes that the sender wants to compare. */
   readonly range?: OutcomeRange | undefined;
-  /** The first entry that the sender has never applied. */
+  /** The index of the first entry that the sender has never applied. */
   readonly next: number;
 }
 
 export interface PollResponse {
   readonly status: ProgramStatus;
-  /** The sender's time of day. */
+  /** The responder's time of day. */
   readonly time?: number;
-  /** The sender's outcomes in the range, if they have another hash. */
+  /** The responder's outcomes in the poll's range, if they have another hash. */
   readonly slots?: Uint8Array | undefined;
-  /** Its outcomes from `next` on. */
+  /** The responder's outcomes from the poll's `next` on, for the sender to check its own against. */
   readonly lent?: Uint8Array | undefined;
 }

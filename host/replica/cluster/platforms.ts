@@ -5,7 +5,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 
 export interface MemberPlatform extends RuntimePlatform {
-  /** Such as "SQLite 3.53.0". */
+  /** The database and its release, such as "SQLite 3.53.0". */
   readonly database?: string | undefined;
 }
 
@@ -15,7 +15,7 @@ export function platformOf({ runtime, store }: Pick<ProgramContext, "runtime" | 
   return runtime.platform && { ...runtime.platform, database: store.durability?.isolation?.release() };
 }
 
-/** Such as "Node 22.9.0 on members 1, 2 and Node 24.1.0 on member 3". Empty if no part differs. */
+/** Says how platforms differ, as in "Node 22.9.0 on members 1, 2 and Node 24.1.0 on member 3"; empty if not. */
 export function describePlatforms(platforms: ReadonlyMap<NodeId, MemberPlatform>): string {
   const sorted = [...platforms].sort(([one], [other]) => one - other);
   const describe = (part: (typeof PARTS)[number]) => {
@@ -29,12 +29,12 @@ export function describePlatforms(platforms: ReadonlyMap<NodeId, MemberPlatform>
 
 export class Platforms {
   readonly #latest = new Map<NodeId, MemberPlatform>();
-  /** The last description that was not empty. States may be compared only after a rolling upgrade has ended. */
+  /** The last description of platforms that differed. States may be compared only after a rolling upgrade. */
   #earlier = "";
 
   constructor(private readonly context: ProgramContext) {}
 
-  /** Releases before 0.6.0 tell no platform. */
+  /** Notes the platform in a peer's status. Releases before 0.6.0 tell none. */
   learn(peer: NodeId, { platform }: { readonly platform?: MemberPlatform | undefined }): void {
     this.#earlier = this.#describe() || this.#earlier;
     if (platform !== undefined) this.#latest.set(peer, platform);
@@ -51,7 +51,7 @@ export class Platforms {
     return this.#earlier === "" ? undefined : `the platforms differed until a restart (${this.#earlier})`;
   }
 
-  /** The same as a further sentence, for a notice that names another cause first. */
+  /** A sentence on differing platforms, to append to a notice that names another cause first; or else empty. */
   note(): string {
     const clause = this.explain();
     return clause === undefined ? "" : `. Note that ${clause}`;

@@ -56,8 +56,8 @@ export function appliedFromLog(record: ReplicaRecord, storedIndex: number): numb
 }
 
 /**
- * Call this before a copy replaces the store. It waits until the whole record is durable, because the next start needs
- * the record to pass over the entries that the copy covers.
+ * Records that a copy is about to replace the store. It waits until the whole record is durable, because the next start
+ * needs the record to pass over the entries that the copy covers.
  * @throws {StateNeededError} if the replica stops first
  */
 export async function recordCopiedStore(context: ProgramContext, index: number): Promise<void> {

@@ -31,12 +31,12 @@ const NEXT: Readonly<Record<State, readonly State[]>> = {
 
 export class EarlierPrograms {
   #state: State;
-  /** The first state of this run, unless the member is new. */
+  /** This member's initial `#state` in this run, unless it is new. */
   readonly #stateOnReturn: "emptied" | "resumed";
   /** The snapshot for new members, with the time at which it was requested. */
   #joinSnapshot: "none" | { readonly since: number } | "ended" = "none";
 
-  /** @param joins whether this member is added to a running cluster */
+  /** `joins` says whether this member is added to a running cluster. */
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
@@ -59,7 +59,7 @@ export class EarlierPrograms {
     return `member ${this.context.id} waits for a member that can send its state`;
   }
 
-  /** Runs in the machine's queue, before the first entry. */
+  /** Gets a peer's state or outcomes, if a replay needs them. Runs in the machine's queue, before the first entry. */
   prepareReplay(): Promise<void> {
     const { interpreter, record } = this.context;
     const { joinedAt = Number.POSITIVE_INFINITY } = record.facts;
@@ -68,7 +68,7 @@ export class EarlierPrograms {
     return this.#state === "resumed" ? this.#borrowOutcomes() : this.#takeState();
   }
 
-  /** Call this when the member has caught up. Members that stayed new could wait for each other at a later start. */
+  /** Records that this member is no longer new, once it has caught up. New members could wait for each other. */
   noteJoin(): void {
     const { interpreter, record, signal } = this.context;
     // A stop also ends the wait for the machine's queue.
@@ -152,8 +152,8 @@ export class EarlierPrograms {
 }
 
 /**
- * A member with a wrong state never sends it. A starting member may have only an old snapshot, and still need its copy.
- * Release 0.2.0 does not tell.
+ * Whether a peer's status shows a state that it can send. A wrong one is never sent, and a starting member may have
+ * only an old snapshot, and still need its copy. Release 0.2.0 does not tell.
  */
 function hasState(status: ProgramStatus | undefined): boolean {
   if (status === undefined || status.stateIndex === 0) return false;

@@ -7,7 +7,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { backupOwnerOf } from "../parts.js";
 import type { Interpreter } from "../state/interpreter.js";
 
-/** The state must not change until the last piece is read. A restore replaces the list of members. */
+/** Yields a backup of the present state, which must not change until the last piece is read. */
 export async function* backupOfState(
   id: NodeId,
   machine: Machine,

@@ -32,28 +32,28 @@ const NEXT: Readonly<Record<State, readonly State[]>> = {
 
 /** The longest pause after a failed snapshot, in election timeouts. */
 const MAX_BACKOFF = 16;
-/** The longest pause after a failed snapshot for which nothing waits. Each attempt may fill the disk again. */
+/** The longest pause after a failed background snapshot, in election timeouts. Each attempt may fill the disk again. */
 const MAX_BACKGROUND_BACKOFF = 1024;
 
 export interface WrongState {
-  /** It follows "because" in the notice. */
+  /** Why the state is wrong, as a clause that follows "because" in the notice. */
   readonly cause: string;
   /** The peer to copy. Without it, or once it has been removed from the cluster, any peer will do. */
   readonly source?: NodeId;
-  /** The attempts end when this returns false. */
+  /** Whether the copy is still wanted. The attempts end when this returns false. */
   isWanted?(): boolean;
   /** Whether the member keeps its state if no peer can send one. */
   isLastState(): boolean;
-  /** Runs before each attempt. */
+  /** Runs before each attempt to copy a state. */
   prepare?(): Promise<void>;
 }
 
 export class StateReplacement {
   readonly #transfer: StateTransfer;
   #state: State = "idle";
-  /** Describes the copy in progress. */
+  /** A description of the copy that is in progress, for the operator. */
   #activity = "";
-  /** The snapshots that are awaited. */
+  /** The number of snapshots that are awaited. */
   #saves = 0;
   #backoff = 1;
 
@@ -86,7 +86,8 @@ export class StateReplacement {
   }
 
   /**
-   * Waits until the caller's record is durable (step 1), and copies a state (step 2). Call it from the machine's queue, and {@link dropOldState} outside of it.
+   * Replaces a wrong state by a peer's, once the caller's record is durable. Call it from the machine's queue, and
+   * {@link dropOldState} outside of it.
    * @throws {StateNeededError} if the replica stops first
    */
   replaceWrong(wrong: WrongState): Promise<"copied" | "kept" | "unwanted"> {
@@ -114,7 +115,8 @@ export class StateReplacement {
   }
 
   /**
-   * Step 3. After a failure it pauses, so that the caller can simply try again.
+   * Replaces all snapshots and the log by a new snapshot, so that a wrong state cannot return. After a failure it
+   * pauses.
    * @returns the index of the snapshot; undefined if it has failed
    */
   async dropOldState(): Promise<number | undefined> {
@@ -126,8 +128,8 @@ export class StateReplacement {
   }
 
   /**
-   * For a state that the log cannot rebuild. Resolves after the first attempt. If that fails, the node emits a notice,
-   * and further attempts follow.
+   * Takes a snapshot of a state that the log cannot rebuild. Resolves after the first attempt. If that fails, the node
+   * emits a notice, and further attempts follow.
    * @param backoff the election timeouts until the next attempt
    */
   async snapshotSoon(backoff = 1): Promise<void> {
@@ -155,7 +157,7 @@ export class StateReplacement {
     }
   }
 
-  /** A snapshot needs the log to have reached the state. A copy may begin meanwhile. */
+  /** Takes a snapshot once the log has reached the state's index. A copy may begin meanwhile. */
   async #saving<Result>(snapshot: () => Promise<Result>): Promise<Result | undefined> {
     const { heartbeat, interpreter, runtime, signal } = this.context;
     this.#saves++;

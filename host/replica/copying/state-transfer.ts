@@ -28,11 +28,11 @@ const FIRST_PATIENCE = 30;
 interface Request {
   readonly transfer: number;
   readonly piece: number;
-  /** The state must have this entry. */
+  /** The index of an entry that the state must include. */
   readonly index: number;
 }
 
-/** With "pending" the same request is repeated, and with "later" the whole transfer. */
+/** A piece of a state, or a status. With "pending" the request is repeated, and with "later" the whole transfer. */
 type Response = Uint8Array | "end" | "pending" | "later" | "never";
 
 interface Outgoing {
@@ -51,7 +51,7 @@ export class StateTransfer {
   readonly #dropped = new Map<NodeId, number>();
   /** After a failed snapshot, no transfer begins until this time. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
-  /** Doubles when it runs out, so a slow store gets its copy in the end, and one that hangs releases the sender. */
+  /** The election timeouts to wait for the store. It doubles when it runs out, so a slow store gets its copy. */
   #patience = FIRST_PATIENCE;
 
   constructor(context: ProgramContext, monitor: PeerMonitor) {
@@ -59,7 +59,7 @@ export class StateTransfer {
     this.#monitor = monitor;
   }
 
-  /** From now on, this member responds to the requests of its peers. */
+  /** Starts responding to peers' requests for this member's state. */
   open(): void {
     const context = this.#context;
     serve<Request, Response>(context, RequestKind.STATE, (request, from) => this.#respond(request, from));
@@ -69,7 +69,7 @@ export class StateTransfer {
   }
 
   /**
-   * Replaces the state by one that has an entry. Call it from the machine's queue.
+   * Replaces the state by a peer's that includes the entry at `index`. Call it from the machine's queue.
    * @returns false if no peer will ever have one, the copy is no longer wanted, or the replica stops
    */
   async receive(index: number, isWanted = () => true): Promise<boolean> {

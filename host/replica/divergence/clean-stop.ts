@@ -28,7 +28,7 @@ export async function saveState(context: ProgramContext, edits: EditDetector): P
   queue.seal();
 }
 
-/** A follower hears of a commit a moment after the leader's caller, who may stop all members at once. */
+/** Waits briefly for the last commits: a follower hears of one after its caller, who may stop all members at once. */
 async function catchUp({ heartbeat, node, queue, runtime }: ProgramContext): Promise<void> {
   const done = new AbortController();
   const abort = () => done.abort();

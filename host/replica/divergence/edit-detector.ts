@@ -14,7 +14,7 @@ import { endOfLap, SLOTS } from "../state/outcome-journal.js";
 import type { PreviousGuard } from "./previous-guard.js";
 import { disputesSkip } from "./skip-disputes.js";
 
-/** The records that one response lends. */
+/** The most records of outcomes that one response passes to a peer. */
 const MAX_LENT = 1 << 16;
 const HINT =
   `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit as a ` +
@@ -46,7 +46,7 @@ export class EditDetector implements PeerSubscriber {
     return peers().some((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
   }
 
-  /** A difference ends when either member has loaded a later state. The comparison of states tells whether that one differs. */
+  /** Forgets a difference once either member has loaded a later state. The comparison of states then takes over. */
   learn(peer: NodeId, { code, resumedAt = 0 }: ProgramStatus): void {
     const loaded = Math.max(resumedAt, this.#context.interpreter.resumedAt);
     if ((this.#differences.get(peer) ?? 0) <= loaded) this.#differences.delete(peer);
@@ -58,14 +58,14 @@ export class EditDetector implements PeerSubscriber {
     return this.#differences.get(one) !== this.#differences.get(other);
   }
 
-  /** A resync makes the differences so far void. Any later one is news. */
+  /** Forgets the differences so far, which a resync makes void. Any later one is reported again. */
   forget(): void {
     for (const each of [this.#differences, this.#edited, this.#reported]) each.clear();
     this.#keepDifferingPeers([]);
     this.platforms.forgetEarlier();
   }
 
-  /** Call this regularly. The program of a removed member explains no later difference. */
+  /** Forgets removed members, whose programs explain no later difference. Call this regularly. */
   forgetRemovedPeers(): void {
     const peers = this.#context.peers();
     for (const each of [this.#compared, this.#differences, this.#edited, this.#reported])
@@ -77,7 +77,7 @@ export class EditDetector implements PeerSubscriber {
     return this.#context.record.facts.differingPeers ?? [];
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Stores the peers that differ in the member's record. A write that fails is made up for by the next one. */
   #keepDifferingPeers(differingPeers: readonly NodeId[]): void {
     if (String(differingPeers) === String(this.#differingPeers)) return;
     this.#context.record.update({ differingPeers }).catch(() => undefined);
@@ -139,8 +139,8 @@ export class EditDetector implements PeerSubscriber {
   }
 
   /**
-   * Members stop at different indexes, and may all return with edited code. A peer that is behind gets the outcomes from before this
-   * member's start, to check its own against them.
+   * The outcomes from before this member's start, for a peer that is behind to check its own against. Members stop at
+   * different indexes, and may all return with edited code.
    */
   #lend(first: number): Uint8Array | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
@@ -150,7 +150,7 @@ export class EditDetector implements PeerSubscriber {
     return first > last ? undefined : journal.slots(first, Math.min(last, first + MAX_LENT - 1));
   }
 
-  /** @param isUpgraded whether the peer's program has a later version than this member's */
+  /** Compares a peer's outcomes with this member's. `isUpgraded`: the peer's program has a later version. */
   #compareOutcomes(
     peer: NodeId,
     { first, last }: OutcomeRange,

@@ -35,7 +35,7 @@ export interface PreviousGuardOptions {
   readonly platforms: Platforms;
   /** Whether an activation has begun that may still fail. Its version looks active meanwhile. */
   isActivating(): boolean;
-  /** The member is wrong, and must refuse all calls for this reason. */
+  /** Called when the member has run a wrong `previous`, and must refuse all calls for this reason. */
   onWrong(reason: string): void;
   onHealed(): void;
 }
@@ -56,7 +56,7 @@ export class PreviousGuard {
     this.#state = hasWrongState === true ? "healing" : "sound";
   }
 
-  /** The journal of outcomes is never synced, so a power failure may have brought back records that were cleared. */
+  /** Ignores outcomes from a wrong `previous`. The journal is never synced, so a power failure may bring them back. */
   open(): void {
     const { interpreter, record } = this.context;
     if (record.facts.wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(record.facts.wrongUpTo);
@@ -98,13 +98,13 @@ export class PreviousGuard {
     return !this.#isDeployed && machine.version === version ? this.#since : undefined;
   }
 
-  /** See {@link ProgramStatus.deployedUpTo}. */
+  /** The index up to which this member's outcomes are the deployed program's: {@link ProgramStatus.deployedUpTo}. */
   get deployedUpTo(): number {
     if (this.#state !== "sound" || this.context.node.isCorrupt) return 0;
     return this.#isDeployed ? Number.POSITIVE_INFINITY : this.#since;
   }
 
-  /** The settings have passed their checks, and the state is loaded. */
+  /** Starts the guard, once the settings have passed their checks and the state is loaded. */
   start(): void {
     const { machine, queue, record } = this.context;
     if ((record.facts.program?.version ?? 1) !== machine.version) this.#keepSince();
@@ -128,13 +128,13 @@ export class PreviousGuard {
     return statuses.flatMap(([member, status]) => (this.#ranDeployed(status, index) ? [member] : []));
   }
 
-  /** The member has caught up after its start. A roll-out goes on once it is ready, so the commands that it has missed are compared first. */
+  /** Compares the commands that the member has missed, once it has caught up, and before a roll-out can go on. */
   async caughtUp(): Promise<void> {
     this.#reportMisfit();
     if (this.#ranPrevious(this.context.interpreter.changedAt)) await this.options.monitor.compareAll();
   }
 
-  /** @param evidence names the command that has another outcome on the peer */
+  /** Decides whether a differing outcome shows a wrong `previous` here. `evidence` names the command. */
   outcomeDiffers(peer: NodeId, index: number, evidence: string): void {
     const status = this.options.monitor.statusOf(peer);
     if (this.#ranPrevious(index) && this.#ranDeployed(status, index)) this.#condemn(evidence);
@@ -148,7 +148,7 @@ export class PreviousGuard {
       record.update({ activation: { version, index } }).catch(() => undefined);
   }
 
-  /** Call this regularly, and when the leader changes. */
+  /** Looks for signs of a wrong `previous`. Call this regularly, and when the leader changes. */
   check(): void {
     const { interpreter, node } = this.context;
     if (!this.options.isActivating()) this.noteActivation(interpreter.index);
@@ -204,7 +204,7 @@ export class PreviousGuard {
     this.options.onWrong(this.fault ?? message);
   }
 
-  /** Runs in the machine's queue, before any entry. A member that is alone has the only state, and keeps it. */
+  /** Replaces a state from a wrong `previous` by a peer's, before any entry. A member that is alone keeps its state. */
   async heal(): Promise<void> {
     const { interpreter, peers } = this.context;
     if (this.#state !== "healing") return;
@@ -226,7 +226,7 @@ export class PreviousGuard {
     this.options.onHealed();
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Records the program's version, and the index since which it runs. The next write makes up for one that fails. */
   #keepSince(more: Pick<Facts, "wrongUpTo"> = {}): void {
     const { machine, record } = this.context;
     record.update({ ...more, program: { version: machine.version, since: this.#since } }).catch(() => undefined);

@@ -31,7 +31,7 @@ import { RIGHTS } from "../standing.js";
 import type { EditDetector } from "./edit-detector.js";
 import { disagreeOnRule } from "./skip-disputes.js";
 
-/** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
+/** The most comparisons of states after a resync. A member with `compare: "never"` must not keep them going. */
 const MAX_ROUNDS = 3;
 
 /** The later of two orders, or the progress that either copy of one order knows. */
@@ -43,14 +43,14 @@ export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
 }
 
 export class Resync implements PeerSubscriber {
-  /** In the state "saving", the source of the copy, and the index at which it was loaded. */
+  /** While a copied state is being saved: the source of the copy, and the index at which it was loaded. */
   #copy: { readonly from: NodeId; readonly index: number } | undefined;
   /** The applied index at which this run last began to follow an order. */
   #followedAt = 0;
-  /** The work in progress: as a member in `unsaved`, and as the leader. */
+  /** This member's own work for the order, while it is in progress. */
   #following: Promise<void> | undefined;
   #comparing: Promise<void> | undefined;
-  /** Comparisons that this member owes as the leader, so that the alarm ends with the difference. */
+  /** The number of comparisons that this member owes as the leader, so that the alarm ends with the difference. */
   #roundsLeft = 0;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
 
@@ -66,7 +66,7 @@ export class Resync implements PeerSubscriber {
     return this.context.record.facts.resync ?? NO_RESYNC;
   }
 
-  /** Why this member is not ready; undefined if it is not pending. */
+  /** Why this member is not ready; undefined unless it has yet to finish a resync. */
   get fault(): string | undefined {
     return this.#isPending ? `member ${this.context.id} is copying the state of member ${this.order.from}` : undefined;
   }
@@ -76,12 +76,12 @@ export class Resync implements PeerSubscriber {
     return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
   }
 
-  /** The log up to here may not reproduce the state that a resync has chosen, or that has healed a wrong one. */
+  /** The index up to which the log may not reproduce a state that a resync has chosen, or that healed a wrong one. */
   get settledAt(): number {
     return Math.max(this.#followedAt, this.context.record.facts.wrongUpTo ?? 0);
   }
 
-  /** The members whose state is right, while others are pending. Otherwise undefined. */
+  /** The members whose state is right, while others have yet to finish a resync. Otherwise undefined. */
   get trusted(): NodeId[] | undefined {
     const { id, peers } = this.context;
     const members = [id, ...peers()];
@@ -90,7 +90,7 @@ export class Resync implements PeerSubscriber {
   }
 
   /**
-   * Gives an order. A request may arrive twice, or much later.
+   * Gives the order to resync from a member. A request may arrive twice, or much later.
    * @param after the number of the order that the sender has seen here
    * @throws {BadChangeError}
    */
@@ -110,7 +110,7 @@ export class Resync implements PeerSubscriber {
     this.#merge(resync);
   }
 
-  /** @param next a higher order, which may have been given without knowledge of this member or of its order */
+  /** Reports conflicts with a higher order, which may have been given without knowledge of this member or its order. */
   #reportConflicts(next: ResyncOrder): void {
     const { id, notice, phases, record } = this.context;
     const { from, number } = this.order;
@@ -139,7 +139,7 @@ export class Resync implements PeerSubscriber {
     this.check();
   }
 
-  /** Call this regularly, and when the leader changes. */
+  /** Starts the work that the resync order asks of this member. Call this regularly, and when the leader changes. */
   check(): void {
     if (!this.context.phases.hasReached("loaded")) return;
     if (this.#hasWork) this.#following ??= this.#follow();
@@ -160,7 +160,7 @@ export class Resync implements PeerSubscriber {
     return isResyncPending(this.context);
   }
 
-  /** A member with a wrong `previous` is sealed, and follows the order after its restart. */
+  /** Whether the order has work for this member now. One with a wrong `previous` follows it after its restart. */
   get #hasWork(): boolean {
     const { id, queue, signal } = this.context;
     return this.order.unsaved.includes(id) && !queue.isSealed && !signal.aborted;
@@ -177,7 +177,7 @@ export class Resync implements PeerSubscriber {
     await this.monitor.round();
   }
 
-  /** @param termIncrease the amount by which the new order's term exceeds that of the last order */
+  /** Records a new order. `termIncrease` is the amount by which its term exceeds that of the last order. */
   #give(from: NodeId, equal: readonly NodeId[], termIncrease: number): void {
     const { id, peers } = this.context;
     const unsaved = [id, ...peers()].sort((one, other) => one - other);
@@ -199,7 +199,7 @@ export class Resync implements PeerSubscriber {
     );
   }
 
-  /** Only a leader whose own machine responds can compare the states. A member that is not proven equal takes a copy. */
+  /** The members that are proven equal to the source. Only a leader whose own machine responds can compare states. */
   async #membersEqualTo(from: NodeId): Promise<NodeId[]> {
     const { electionTimeout, node, queue, runtime, signal } = this.context;
     const responds = await Promise.race([queue.drained().then(() => true), sleep(runtime, electionTimeout, signal)]);
@@ -237,10 +237,7 @@ export class Resync implements PeerSubscriber {
     this.#following = undefined;
   }
 
-  /**
-   * Runs in the machine's queue.
-   * @returns whether it has copied a state
-   */
+  /** Copies the source's state if the order asks for it, in the machine's queue. Resolves with whether it did. */
   async #takeCopy(): Promise<boolean> {
     const { id, interpreter, notice } = this.context;
     while (this.#isPending && !this.hasCopy) {
@@ -277,7 +274,7 @@ export class Resync implements PeerSubscriber {
     return !node.status.changePending && peers().every(yields);
   }
 
-  /** The operator may have chosen the wrong source. A member that cannot write the backup still takes its copy, or a full disk would bar the repair. */
+  /** Backs up the old state, in case the operator chose the wrong source. If that fails, the copy still goes ahead. */
   async #keepOldState(): Promise<void> {
     const { heartbeat, id, interpreter, machine, node, notice, queue, record, runtime, signal, store } = this.context;
     const { disk, writeBackup } = this.files;

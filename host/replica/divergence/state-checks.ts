@@ -9,7 +9,7 @@ const MAX_NAMED_FIELDS = 10;
 export class StateChecks {
   constructor(private readonly context: ProgramContext) {}
 
-  /** @param stateVersion the version whose shape the snapshot had */
+  /** Warns if a loaded snapshot may not fit the program. `stateVersion` is the version whose shape it had. */
   loaded(stateVersion: number): void {
     const { migrate, name, version } = this.context.interpreter.versions.machine;
     if (stateVersion === 0) return;
@@ -22,7 +22,7 @@ export class StateChecks {
     this.checkFields();
   }
 
-  /** Call this after a migration. `initial` of a durable machine writes to the store, and so cannot be asked. */
+  /** Warns of fields of `initial` that a migrated state lacks. A durable machine's `initial` cannot be asked. */
   checkFields(): void {
     const { interpreter, store } = this.context;
     const { machine } = interpreter.versions;
@@ -40,7 +40,7 @@ export class StateChecks {
     this.context.notices.once({ kind: "fields-missing", message });
   }
 
-  /** Without a digest, a wrong `previous` can write other rows unnoticed. */
+  /** Warns if a durable machine has `previous` and no digest: a wrong `previous` could write other rows unnoticed. */
   checkDigest(machine: Machine): void {
     const { isDurable, previous } = this.context.machine;
     if (isDurable !== true || previous === undefined || machine.digest !== undefined) return;

@@ -9,7 +9,7 @@ import { OwnerFile } from "../../storage/fs/owner-file.js";
 const NAME = "running";
 
 export interface NotedCommand {
-  /** 0 while commands run that are not noted one by one. */
+  /** The command's index in the log; 0 while commands run that are not noted one by one. */
   readonly index: number;
   readonly name: string;
 }
@@ -19,7 +19,7 @@ export class ProgressFile {
   readonly found: NotedCommand | undefined;
   #file: WalFile | undefined;
 
-  /** Only reads. */
+  /** Reads the note of the last run, and writes nothing. */
   constructor(
     readonly directory: string,
     private readonly fileSystem: FileSystem,

@@ -5,16 +5,16 @@ import { SKIP_VARIABLE, skipValueOf } from "../state/skip-rules.js";
 import type { Handler } from "../state/stall-monitor.js";
 
 export interface RemedyOptions {
-  /** Those of the variable. They stay in it. */
+  /** The values that METALRAFT_SKIP has now. The remedy keeps them in the variable, and adds its own. */
   readonly values: readonly string[];
-  /** Undefined without a data directory. */
+  /** The member's data directory; undefined if it has none. */
   readonly directory: string | undefined;
-  /** They replace the index and the seed of a command. */
+  /** A text that stands for the command's index in the remedy. */
   readonly index?: string;
   readonly seed?: string;
 }
 
-/** A clause that follows "If it does not finish, ". The variable comes last, so that it can be copied to the end of the line. */
+/** The remedy for a handler, as a clause after "If it does not finish, ". The variable comes last, for copying. */
 export function remedyFor(handler: Handler, options: RemedyOptions): string {
   const restart = "correct it, and restart the member";
   if ("version" in handler)
@@ -42,12 +42,12 @@ export function remedyFor(handler: Handler, options: RemedyOptions): string {
   return `stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
 }
 
-/** Whether a text ends with a variable whose newest value is among these. */
+/** Whether a remedy is applied already: its text ends with a value of METALRAFT_SKIP that is among these. */
 export function isRemedyApplied(text: string, values: readonly string[]): boolean {
   return values.includes(text.split(/[=,]/).at(-1) ?? "");
 }
 
-/** The log names the faulty bundle, so every start would run its migration again, whatever release it has. */
+/** The remedy for an activation that never ends. Every start would run its migration again, whatever its release. */
 function undoActivation(index: number, directory: string): string {
   return (
     `and no other member has got past its activation at index ${index}, kill all members. Then run this command, ` +

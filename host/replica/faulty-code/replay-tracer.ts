@@ -14,7 +14,7 @@ import type { EntryTracer } from "../state/queued-machine.js";
 import type { NotedCommand, ProgressFile } from "./progress-file.js";
 import { remedyFor } from "./remedies.js";
 
-/** The applied entries that are traced. If a start ends before it reaches them, the next one traces all. */
+/** How many of the last applied entries are traced. If a start ends before it reaches them, the next traces all. */
 const TRACED_TAIL = 256;
 const UNTRACED: NotedCommand = { index: 0, name: "" };
 
@@ -67,7 +67,7 @@ export class ReplayTracer implements EntryTracer {
     if (isSuspect) this.suspect = undefined;
   }
 
-  /** The peers may skip the command, or may have finished it. */
+  /** Reports the command during which the last run ended. The peers may skip it, or may have finished it. */
   async #reportSuspect(name: string, index: number, seed: number): Promise<void> {
     const { id, interpreter, notice } = this.context;
     const { rules, skips, versions } = interpreter;

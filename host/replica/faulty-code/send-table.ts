@@ -10,9 +10,9 @@ import { clearTimeout, setTimeout } from "node:timers";
 import { oldSpaceBytes } from "../../base/system.js";
 
 export const ROW_LENGTH = 128;
-/** More than an outbox's highest concurrency. If all are taken, further sends share the first row. */
+/** The rows of the table: more than an outbox's highest concurrency. If all are taken, sends share the first. */
 const ROWS = 1024;
-/** Several beats fit into a tick of the watchdog. */
+/** The interval of the event loop's heartbeat. Several beats fit into a tick of the watchdog. */
 const HEARTBEAT_MS = 40;
 
 export class SendTable {
@@ -21,7 +21,7 @@ export class SendTable {
   readonly #free = Array.from({ length: ROWS - 1 }, (_, row) => (ROWS - 1 - row) * ROW_LENGTH);
   #heartbeat: NodeJS.Timeout | undefined;
 
-  /** @returns the offset of its row */
+  /** Adds a send that is in flight. Returns the offset of its row. */
   add(text: number, id: string): number {
     const { rows } = this;
     const offset = this.#free.pop() ?? 0;
@@ -40,7 +40,7 @@ export class SendTable {
     if (offset > 0) this.#free.push(offset);
   }
 
-  /** A send that ignores its signal may outlast the replica. */
+  /** Empties the table and stops the heartbeat. A send that ignores its signal may outlast the replica. */
   close(): void {
     this.rows.fill(0);
     clearTimeout(this.#heartbeat);
@@ -55,7 +55,7 @@ export class SendTable {
 
 let heapLimit: number | undefined;
 
-/** A send can fill the heap without blocking, as when it reads an endless response. Deno may forbid this question. */
+/** Whether half the heap is in use, as when a send reads an endless response. False if Deno forbids the question. */
 function isHeapHalfFull(): boolean {
   try {
     heapLimit ??= oldSpaceBytes();

@@ -104,7 +104,7 @@ export class SkipAgreement implements PeerSubscriber {
     }
   }
 
-  /** Runs in the machine's queue, before an entry whose index a request names. */
+  /** Decides whether to skip an entry that METALRAFT_SKIP names. It runs in the machine's queue, before that entry. */
   async decide({ bytes, index }: QueuedEntry): Promise<void> {
     const { id, interpreter, notice } = this.context;
     const { name, seedLow: seed } = isEntry(bytes) ? decodeEntry(bytes) : { name: "", seedLow: 0 };
@@ -122,12 +122,12 @@ export class SkipAgreement implements PeerSubscriber {
     if (verdict === "open") notice({ kind: "command-skipped", message });
   }
 
-  /** Call this regularly. A peer's values end with its membership. */
+  /** Forgets the METALRAFT_SKIP values of removed members. Call this regularly. */
   forgetRemovedPeers(): void {
     this.context.interpreter.rules.keepValuesOf(this.context.peers());
   }
 
-  /** A member that lags far gets the leader's snapshot before the operator can choose a state. */
+  /** Reports commands that this member had applied, and that a state which it has since loaded skips. */
   #reportLostCommands(): void {
     const { id, interpreter, notices } = this.context;
     const { journal, resumedAt, rules, skips } = interpreter;
@@ -142,7 +142,7 @@ export class SkipAgreement implements PeerSubscriber {
     }
   }
 
-  /** The member has caught up, so each request that it has not granted has come too late. */
+  /** Reports the requests of METALRAFT_SKIP that came too late. Call this once the member has caught up. */
   reportIgnored(): void {
     const { interpreter } = this.context;
     for (const value of interpreter.versions.hasBundles ? interpreter.rules.values : []) {
@@ -188,7 +188,7 @@ export class SkipAgreement implements PeerSubscriber {
   }
 }
 
-/** Releases before 0.7.0 give no verdict. */
+/** A peer's verdict on a request to skip a command. Releases before 0.7.0 give none, so it is inferred. */
 function verdictIn({ code, resumedAt = 0, skipVerdicts }: ProgramStatus, index: number, seed: number): SkipVerdict {
   return skipVerdicts?.[`${index}.${seed}`] ?? (Math.max(code?.index ?? 0, resumedAt) >= index ? "finished" : "open");
 }

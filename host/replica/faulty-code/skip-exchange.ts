@@ -16,7 +16,7 @@ export class SkipExchange implements PeerSubscriber {
     private readonly tracer: ReplayTracer | undefined,
   ) {}
 
-  /** `metalraft skip` cannot read a durable store, so the start checks its decisions. */
+  /** Checks the decisions of `metalraft skip` at the start, because that command cannot read a durable store. */
   open(): void {
     const { context } = this;
     const { journal, skips, storedIndex } = context.interpreter;

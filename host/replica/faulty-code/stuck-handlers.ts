@@ -10,7 +10,7 @@ import { type RemedyOptions, remedyFor } from "./remedies.js";
 
 const CAUSE = "It may wait for itself, as when it uses an ORM's outer object inside a transaction";
 
-/** For the runs of `initial` that come before there is a replica: in a scratch database, or for the placeholder of a state in memory. */
+/** Watches a run of `initial` for stalls, before there is a replica: in a scratch database, or for a placeholder. */
 export async function watchInitial<Result>(
   { version }: Machine,
   { events, runtime, ...settings }: Pick<ReplicaParts, "events" | "runtime" | "stallTimeout" | "watchdog">,
@@ -33,7 +33,7 @@ export async function watchInitial<Result>(
 export class StuckHandlers implements StallListener {
   #phase: "running" | "stopping" | "abandoned" = "running";
 
-  /** @param file undefined without a data directory */
+  /** `file` is undefined without a data directory. */
   constructor(
     private readonly context: ProgramContext,
     private readonly stalls: StallMonitor,
@@ -46,13 +46,13 @@ export class StuckHandlers implements StallListener {
     return stalled && `on member ${this.context.id}, ${this.stalls.describe(stalled)}`;
   }
 
-  /** From now on, the machine's queue does not wait for a handler that is stalled. */
+  /** Begins the stop: from now on, the machine's queue does not wait for a handler that is stalled. */
   beginStop(): void {
     this.#phase = "stopping";
     if (this.stalls.stalled !== undefined) this.#abandon();
   }
 
-  /** Call this when the queue is closed. A store's `close` may wait for the transaction of an abandoned handler. */
+  /** Closes the store, after the queue. Its `close` may wait for the transaction of an abandoned handler. */
   async closeStore(): Promise<void> {
     const { electionTimeout, runtime, store } = this.context;
     this.stalls.close();

@@ -23,13 +23,14 @@ import { ROW_LENGTH, SendTable } from "./send-table.js";
 
 const NOTE_FILE = "blocked";
 const TICK_MS = 100;
-/** These further ticks let the stall monitor's timer come first, if the handler only waits. */
+/** The watchdog's extra ticks, which let the stall monitor's timer come first if the handler only waits. */
 const GRACE_TICKS = 10;
 const Noted = { HANDLER: 1, SENDS: 2, WRITING: -1 } as const;
 
 /**
- * A text, so that no bundler has to find a file. The thread counts its own ticks, because a clock would also count the time for which the
- * computer is suspended. It writes to the descriptor, because `console.error` would wait for the main thread.
+ * The code of the watchdog's thread, as a text, so that no bundler has to find a file. The thread counts its own ticks,
+ * because a clock would also count the time for which the computer is suspended. It writes to the descriptor, because
+ * `console.error` would wait for the main thread.
  */
 const SOURCE = `Promise.all([import("node:worker_threads"), import("node:fs")]).then(([{ parentPort }, fs]) => {
   const replicas = new Map();
@@ -97,10 +98,10 @@ const SOURCE = `Promise.all([import("node:worker_threads"), import("node:fs")]).
 
 let thread: Worker | undefined;
 let lastId = 0;
-/** The thread ends with the last of these replicas, because Jest loads this module anew for each test file. */
+/** The replicas that the thread watches. It ends with the last, as Jest loads this module anew for each test file. */
 const watched = new Set<number>();
 
-/** @returns undefined if no thread can be started */
+/** Connects a replica to the watchdog's thread, and starts that if necessary; undefined if it cannot be started. */
 export function openWatchdog(limitMs: number, directory?: string): Watchdog | undefined {
   try {
     thread ??= startThread();
@@ -110,14 +111,17 @@ export function openWatchdog(limitMs: number, directory?: string): Watchdog | un
   }
 }
 
-/** Without the process's flags and NODE_OPTIONS, the application's preloaded modules do not run again. Bundlers would rewrite `new Worker`. */
+/**
+ * Starts the watchdog's thread without the process's flags and NODE_OPTIONS, so no preloaded module runs again.
+ * Bundlers would rewrite `new Worker`.
+ */
 function startThread(): Worker {
   const worker: Worker = Reflect.construct(Worker, [SOURCE, { eval: true, execArgv: [], env: {} }]);
   worker.on("error", () => undefined).unref();
   return worker;
 }
 
-/** Reads a note, and removes it. */
+/** Reads the note that the watchdog has left in a file, and removes it. */
 function takeNote(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   try {

@@ -27,34 +27,34 @@ const NO_RESULT = { upgrade: undefined, tables: undefined, queries: undefined };
 
 export interface ListedCommand {
   readonly index: number;
-  /** In ms since 1970. Only replicas log it. */
+  /** The command's time, in ms since 1970. Only replicas log it. */
   readonly time?: number;
   readonly name: string;
   readonly input: unknown;
-  /** Its idempotency key. */
+  /** The command's idempotency key. */
   readonly key?: string;
-  /** Set if the call named one. */
+  /** The command's caller, if the call named one. */
   readonly caller?: unknown;
-  /** After a replay, one of these is set. */
+  /** The command's result. It is known only after a replay, and only if the command did not throw. */
   readonly result?: unknown;
   readonly error?: unknown;
-  /** The entry ran no command. Most such entries are copies, after a retry. */
+  /** Set if the entry ran no command. Most such entries are copies, after a retry. */
   skipped?: true;
 }
 
 export interface RehearsalOptions extends Pick<ReplayOptions, "bundles" | "directory" | "onStall"> {
   readonly machine: Machine;
   readonly until: number;
-  /** A file for the state at `until`. */
+  /** The file to which a backup of the state at `until` is written. */
   readonly backup: string | undefined;
   readonly query: { readonly name: string; readonly input: unknown } | undefined;
 }
 
 export interface Rehearsal extends StateView {
-  /** Commands that ran, and those among them with a recorded outcome. */
+  /** The number of commands that the replay ran. */
   replayed: number;
   compared: number;
-  /** The first command with another outcome than it had. */
+  /** The first command whose outcome differs from the recorded one. */
   difference?: ListedCommand;
   /** One sentence for each older part of the log that this machine cannot replay. */
   readonly skipped: string[];
@@ -64,11 +64,12 @@ export interface Rehearsal extends StateView {
   missing?: string;
   /** Findings about the schema that do not fail the inspection. */
   readonly warnings: string[];
-  /** Why the rehearsal has ended early. */
+  /** Why the dry run has ended early. */
   failure?: string;
 }
 
 /**
+ * Does a dry run of a machine on a stopped replica's snapshot and log.
  * @param listed these commands get their outcomes
  * @throws {UsageError} if it is another machine, or the directory does not reach back to the index
  */
@@ -158,6 +159,7 @@ export async function rehearse(
 }
 
 /**
+ * Finishes a dry run: it writes the backup, migrates the state and runs the query, as the options ask.
  * @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew
  * @param onMigrated gets the schema of a SQLite database after its migration
  */

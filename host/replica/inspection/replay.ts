@@ -25,19 +25,19 @@ const BATCH_ENTRIES = 256;
 export interface ReplayOptions {
   readonly stored: DirectoryReader;
   readonly machine: Machine;
-  /** The bundles of the directory. They run its log, and the machine follows them. */
+  /** The bundles that the directory keeps. They replay its log, before the given machine takes over. */
   readonly bundles?: BundleCode | undefined;
   /** The outcomes that the member has recorded. */
   readonly journal: OutcomeJournal;
   /** Makes an empty directory for a durable store. */
   directory(): Promise<string>;
-  /** @param isSame whether the outcome is the recorded one; undefined without a record */
+  /** Called for each replayed command. `isSame` says whether its outcome is the recorded one, if there is one. */
   onCommand(command: AppliedCommand, isSame: boolean | undefined): void;
-  /** Gets a line that names a handler which takes long. */
+  /** Called with a line that names a handler which takes long. */
   onStall(line: string): void;
 }
 
-/** Notes a changed outcome, where a replica would stop. */
+/** A journal of outcomes that notes a changed outcome, where a replica would stop. */
 class ComparingJournal extends OutcomeJournal {
   isLastSame: boolean | undefined;
 
@@ -56,7 +56,7 @@ export async function openScratchStore({ directory, machine, stored }: ReplayOpt
 }
 
 export class Replay {
-  /** The activation of the present version; 0 if it lies before the replay. */
+  /** The index at which the present version was activated; 0 if that lies before the replay. */
   activatedAt = 0;
   readonly #interpreter: Interpreter;
   readonly #batches: Batches;
@@ -126,7 +126,7 @@ export class Replay {
     return this.#interpreter.versions.version;
   }
 
-  /** @throws if a member with this state would refuse the machine's list of migrations */
+  /** Throws if a member with this state would refuse the machine's list of migrations. */
   expectMigrations(): void {
     const { migrations } = this.options.machine;
     const recorded = migrations && readMigrations(this.store.state as SqliteDatabase);
@@ -170,7 +170,7 @@ export class Replay {
     await this.#apply(batch);
   }
 
-  /** Empties the list. */
+  /** Applies all entries, and empties the list. */
   async #apply(entries: QueuedEntry[]): Promise<void> {
     while (entries.length > 0) entries.splice(0, await this.#batches.apply(entries));
   }

@@ -6,13 +6,14 @@ import { type Handler, nameHandler, STALL_MS, StallMonitor } from "../state/stal
 /** The ms for which a stalled handler is awaited, if something may still wake it. A migration may take any time. */
 const MAX_STALL_MS = 50_000;
 
-/** These timers do not keep the process alive, so Node tells when nothing is left that could wake a handler. */
+/** Starts a timer that does not keep the process alive, so Node tells when nothing is left to wake a handler. */
 function after(ms: number, task: () => void): () => void {
   const timer = setTimeout(task, ms).unref();
   return () => clearTimeout(timer);
 }
 
 /**
+ * Does work that runs handlers, and gives up on one that does not finish.
  * @param tell gets a line of progress
  * @throws an error that names the handler
  */

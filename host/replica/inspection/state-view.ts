@@ -8,13 +8,13 @@ import type { Replay } from "./replay.js";
 
 const SHOWN_ROWS = 10;
 
-/** One of its fields is set. */
+/** A machine's state in a form for people. Exactly one of the fields is set. */
 export interface StateView {
-  /** Of a machine with plain data. */
+  /** The state itself, for a machine whose state is plain data. */
   state?: unknown;
-  /** Of a SQLite database. */
+  /** The number of rows and the first rows of each table, for a SQLite database. */
   tables?: Record<string, { readonly rows: number; readonly first: readonly unknown[] }>;
-  /** Results by name. Any other store shows itself only by the queries that need no input. */
+  /** For any other store, the results of the queries that need no input, by name. */
   queries?: Record<string, unknown>;
 }
 

@@ -16,7 +16,7 @@ export interface VersionSpan {
   readonly last: number;
 }
 
-/** @returns undefined unless there is a database, and it lies within the span */
+/** Reads the schema of the member's own database; undefined unless it has one whose index lies within the span. */
 export async function readStoredSchema(options: ReplayOptions, span: VersionSpan) {
   const file = join(options.stored.directory, "machine", FILE);
   if (!existsSync(file)) return undefined;

@@ -7,7 +7,7 @@ import { isHandlerError } from "../state/outcome.js";
 export interface CompletedCall {
   readonly kind: "command" | "query";
   readonly name: string;
-  /** "rejected": by the machine, or for its input. "failed": the cluster did not run it. "unknown": it may have. */
+  /** How the call ended. "rejected": by the machine or a schema. "failed": it did not run. "unknown": it may have. */
   readonly outcome: "ok" | "rejected" | "failed" | "unknown";
   readonly ms: number;
 }

@@ -60,7 +60,7 @@ export class Operations {
     return this.context.standing();
   }
 
-  /** The machine has applied the log up to here. */
+  /** The index up to which the machine has applied the log. */
   get appliedIndex(): number {
     return this.context.queue.appliedIndex(this.context.node.status.applied);
   }
@@ -94,7 +94,7 @@ export class Operations {
     return this.guards.seesDifference;
   }
 
-  /** @returns why the replica is not ready; undefined if it is */
+  /** Says why the replica is not ready; undefined if it is. */
   checkReadiness(): string | undefined {
     const { isReady, name, reason } = this.standing;
     if (this.hasStopped) return "the replica has stopped";

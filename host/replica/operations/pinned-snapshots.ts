@@ -3,7 +3,7 @@
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
 
-/** A node falls back on its older snapshot if the newest is damaged. */
+/** The number of snapshots that a node keeps. It falls back on the older one if the newest is damaged. */
 export const KEPT_SNAPSHOTS = 2;
 
 export class PinnedSnapshots implements SnapshotStore {
@@ -20,7 +20,7 @@ export class PinnedSnapshots implements SnapshotStore {
     this.place = inner.place;
   }
 
-  /** The snapshots that the node keeps. */
+  /** The indexes of the snapshots that the node keeps. */
   get indexes(): number[] {
     return [...this.#stored];
   }
@@ -65,7 +65,7 @@ export class PinnedSnapshots implements SnapshotStore {
     };
   }
 
-  /** A repair opens the store again, and must not find the removed snapshots. */
+  /** Opens the store, and lists its snapshots without the removed ones, which a repair must not find again. */
   async open(): Promise<readonly number[]> {
     const found = (await this.#inner.open()).filter((index) => !this.#removed.has(index));
     this.#stored.clear();

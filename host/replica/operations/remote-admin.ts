@@ -17,35 +17,35 @@ import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { StandingName } from "../standing.js";
 
 export interface ProgramView {
-  /** The version of the machine in this member's program, and the active one as far as it knows. */
+  /** The version of the machine in this member's program. */
   readonly version: number;
   readonly activeVersion: number;
-  /** The same for the digests of bundles, and why this member's own is not activated. */
+  /** The digest of the bundle in this member's program. */
   readonly bundle?: string | undefined;
   readonly activeBundle?: string | undefined;
   readonly bundleRefusal?: string | undefined;
   /** Whether the program has `previous`, and whether this member's log or snapshots may need it. */
   readonly previous: "none" | "needed" | "unneeded";
-  /** The reason for its standing. */
+  /** The reason for the member's standing. */
   readonly fault?: string | undefined;
-  /** Releases before 0.6.0 leave out the following. */
+  /** The member's runtime, processor and database. Releases before 0.6.0 leave out this field and the later ones. */
   readonly platform?: MemberPlatform | undefined;
   readonly resync?: ResyncOrder;
   readonly unreadyReason?: string | undefined;
-  /** Whether it knows of members that differ in an outcome or in their states. */
+  /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference?: boolean;
-  /** Releases before 0.7.0 leave out the following. */
+  /** The member's standing: what it may do now. Releases before 0.7.0 leave out this field and the later ones. */
   readonly standing?: StandingName;
   readonly skipped?: readonly SkippedHandler[];
-  /** Why its release is not activated: the bundle is refused, or the migration fails, on any member with that release. */
+  /** Why the member's release is not activated: its bundle is refused, or its migration fails, on any member. */
   readonly activationFailure?: string | undefined;
 }
 
-/** A member's own view. */
+/** A member's report on itself, for the administration. */
 export interface MemberView extends NodeReport {
   readonly diskDamaged: boolean;
   readonly corrupt: boolean;
-  /** Releases before 0.4.0 leave it out. */
+  /** The member's report on its program. Releases before 0.4.0 leave it out. */
   readonly program?: ProgramView;
 }
 
@@ -87,6 +87,7 @@ export class RemoteAdmin {
   }
 
   /**
+   * Has a member carry out an order of the administration.
    * @param timeout in ms
    * @returns the member's view after it has carried out the order
    * @throws {RaftError}

@@ -31,7 +31,7 @@ interface Head {
   readonly skipRules?: readonly unknown[];
 }
 
-/** Fills a member that has never run. After a crash in here, the next start does all of it again. */
+/** Restores the backup on a member that has never run. After a crash in here, the next start does it all again. */
 export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promise<void> {
   const { id, record, restore, snapshots } = parts;
   const { restoredIndex } = record.facts;
@@ -52,7 +52,7 @@ export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promi
   }
 }
 
-/** The option may stay in a program. An operator who adds or changes it expects an effect, however. */
+/** Handles `restore` on a member that has run. It does nothing there, so a newly added backup is reported. */
 async function skipRestore(parts: ReplicaParts, open: () => BackupContents): Promise<void> {
   const { events, id, record } = parts;
   const { hasLog, minLeaderIndex, restoredIndex } = record.facts;
@@ -67,7 +67,7 @@ async function skipRestore(parts: ReplicaParts, open: () => BackupContents): Pro
   events?.notice({ kind: "restore-ignored", message });
 }
 
-/** @returns undefined if the file is gone, or no backup */
+/** The index of a backup; undefined if the file is gone, or is no backup. */
 function indexOf(open: () => BackupContents): number | undefined {
   try {
     const backup = open();
@@ -78,14 +78,14 @@ function indexOf(open: () => BackupContents): number | undefined {
   }
 }
 
-/** It also creates the log, without which a snapshot would look like the last file of a damaged directory. */
+/** The log's last index. It also creates the log: a snapshot alone would look like the rest of a damaged directory. */
 async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
   const { lastIndex } = await storage.open({ durable: () => undefined, failed: () => undefined });
   await storage.close();
   return lastIndex;
 }
 
-/** @returns the head, a reader of all that follows it, and the checksum of the backup's start */
+/** Reads a backup's head. Also returns a reader of all that follows it, and the checksum of the backup's start. */
 export async function readHead(backup: BackupContents) {
   const pieces = backup.pieces();
   const first: Uint8Array = pieces.next().value ?? new Uint8Array(0);
@@ -120,7 +120,7 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
   await beginLogAfter(storage, position);
 }
 
-/** A backup needs none of the code that ran before it. With bundles, the new cluster begins by activating its own. */
+/** A backup's head without the code that ran before it. With bundles, the new cluster activates its own first. */
 function withoutCode(head: Head, machine: Machine): Head {
   const { bundle, ...versions } = head.versions;
   if (machine.bundle === undefined)
@@ -135,13 +135,13 @@ function withoutCode(head: Head, machine: Machine): Head {
   return { ...head, format, versions: { ...versions, version: versions.stateVersion, bundle: NO_CODE } };
 }
 
-/** A file's pieces share one buffer. */
+/** Yields copies of a file's pieces, because those share one buffer. */
 async function* copies(first: Uint8Array, rest: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   yield first.slice();
   for (const piece of rest) yield piece.slice();
 }
 
-/** @param checksum of the backup's start, which holds its index, its time and the old identity */
+/** The identity of a restored cluster. `checksum` covers the backup's index, its time and the old identity. */
 function identityOf({ members, runtime }: ReplicaParts, checksum: number, term: number): bigint {
   if (members.length === 1) return drawIdentity((length) => Uint8Array.from({ length }, () => runtime.random() * 256));
   const origin = `${checksum} ${term} ${members.map(({ id }) => id)}`;

@@ -7,7 +7,7 @@ import type { LeaderWork } from "../cluster/leadership.js";
 
 const FIELDS = ["pending", "send", "done", "failed", "concurrency", "timeout"];
 const MAX_CONCURRENCY = 1000;
-/** setTimeout accepts no more. */
+/** The longest timeout, in ms, that `setTimeout` accepts. */
 const MAX_TIMEOUT = 0x7fffffff;
 
 export interface OutboxItem {
@@ -22,7 +22,7 @@ export interface OutboxContext {
   readonly token: number;
 }
 
-/** A handler that declares no input accepts any. */
+/** The input type that a handler declares. A handler that declares none accepts any. */
 type Declared<Input> = [Input] extends [undefined] ? unknown : NonNullable<Input>;
 type InputOf<Call> = Call extends (input: infer Input) => unknown ? Declared<Input> : never;
 type ItemOf<Query> = Query extends (input: never) => Promise<readonly (infer Item)[]> ? Item : unknown;
@@ -56,14 +56,14 @@ export interface OutboxSettings extends Readonly<Record<"pending" | "done" | "fa
   readonly timeout: number;
 }
 
-/** `simulate` supplies its own, so that it can aim faults at the calls, and skip idle time. */
+/** The calls and timers that an outbox uses. `simulate` supplies its own, to aim faults and skip idle time. */
 export interface OutboxPorts extends Pick<Calls, "commands" | "queries"> {
   now(): number;
   after(ms: number, task: () => void): () => void;
   whileLeader(work: LeaderWork): Promise<unknown>;
 }
 
-/** @throws {TypeError | RangeError} */
+/** Checks the options of `replica.outbox`, and fills in the defaults. Throws a TypeError or RangeError. */
 export function settingsOf(options: object, { commands, queries }: Machine): OutboxSettings {
   expectObject("the argument of outbox()", options);
   expectKnownFields("the argument of outbox()", options, FIELDS);

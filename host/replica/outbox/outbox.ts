@@ -13,22 +13,22 @@ import type { StallMonitor } from "../state/stall-monitor.js";
 import type { OutboxItem, OutboxPorts, OutboxSettings } from "./options.js";
 import { Slot } from "./slot.js";
 
-/** Items become due without any command. */
+/** The longest time between two readings of the query `pending`, because items become due without any command. */
 const POLL_MS = 1000;
-/** The share of the time for readings that find nothing to send. */
+/** The share of the time for readings of the query `pending` that find nothing to send. */
 const IDLE_SHARE = 0.25;
-/** A query may ignore its limit up to this many items without a notice. */
+/** The query `pending` may exceed its limit up to this many items without a notice. */
 const LONG_RESULT = 1000;
 
 export class Outbox {
   readonly counts = { sent: 0, failed: 0 };
-  /** They outlast a term, so that a leader that is elected again does not repeat an item that it is still recording. */
+  /** The slot of each item. Slots outlast a term, so a re-elected leader does not repeat an item it is recording. */
   readonly #slots = new Map<OutboxItem["id"], Slot>();
   readonly #throttle: Throttle;
   #state: "following" | "working" | "blocked" = "following";
   #changed = new AbortController();
 
-  /** @param time the cluster's time; undefined while no item may begin */
+  /** `time` gives the cluster's time; undefined while no item may begin. */
   constructor(
     public settings: OutboxSettings,
     readonly ports: OutboxPorts,
@@ -53,7 +53,7 @@ export class Outbox {
     this.#changed.abort("changed");
   }
 
-  /** The work of one term. */
+  /** Sends the outbox's items during one term as the leader. */
   async run(term: AbortSignal, token: number): Promise<void> {
     term.addEventListener("abort", () => {
       for (const slot of this.#slots.values()) slot.abort?.();
@@ -90,7 +90,7 @@ export class Outbox {
     notices.throttled(`${subject} ${topic}`, runtime.now(), () => ({ kind, message: `${subject} ${text}` }));
   }
 
-  /** During a roll-out, the outcome of a `send` could not be recorded. */
+  /** Whether the active version has the outbox's query and commands. During a roll-out, it may not. */
   #checkActive(): boolean {
     const { versions } = this.context.interpreter;
     const { done, failed, pending } = this.settings;

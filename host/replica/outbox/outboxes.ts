@@ -6,7 +6,7 @@ import type { StallMonitor } from "../state/stall-monitor.js";
 import { type OutboxPorts, settingsOf } from "./options.js";
 import { Outbox } from "./outbox.js";
 
-/** Leaves time for the rest of a stop within the 10 s after which Docker kills a process. */
+/** The longest wait for items in flight. It leaves time to stop within the 10 s after which Docker kills a process. */
 const DRAIN_MS = 4000;
 
 interface OutboxesOptions {
@@ -18,7 +18,7 @@ interface OutboxesOptions {
 
 export class Outboxes {
   readonly byQuery = new Map<string, Outbox>();
-  /** The calls of `whileDrained` in progress. */
+  /** The number of calls of `whileDrained` in progress. */
   #drains = 0;
 
   constructor(

@@ -30,7 +30,7 @@ const TRANSITIONS: Readonly<Record<State, readonly State[]>> = {
   unrecorded: ["recording"],
 };
 
-/** In ms. A pause doubles with each further attempt that ends in the same state. */
+/** The pauses before an item's next attempt, in ms. A pause doubles with each attempt that ends in the same state. */
 const PAUSES: Readonly<Record<RestState, { readonly first: number; readonly max: number }>> = {
   unsent: { first: 1, max: 1 },
   done: { first: 5000, max: Number.POSITIVE_INFINITY },
@@ -38,7 +38,7 @@ const PAUSES: Readonly<Record<RestState, { readonly first: number; readonly max:
   unrecorded: { first: 500, max: 30_000 },
 };
 
-/** A postponed item may be due again by the next reading, but hardly this often in a row. */
+/** The failures in a row after which an item that is still listed counts as stuck, and not just as due again. */
 const STUCK_AFTER_FAILURES = 3;
 
 interface SlotOwner {
@@ -53,13 +53,13 @@ interface SlotOwner {
 export class Slot {
   /** The attempt in flight; undefined at rest. */
   attempt: Promise<void> | undefined;
-  /** The monotonic time at which the pause ends. */
+  /** The monotonic time before which the item's next attempt must not begin. */
   notBefore = Number.NEGATIVE_INFINITY;
   isStuck = false;
   /** Aborts a `send` in flight, which is no failure. */
   abort: (() => void) | undefined;
   #state: State = "unsent";
-  /** The attempts in a row that have ended in the same state. */
+  /** The number of attempts in a row that have ended in the same state. */
   #streak = 0;
   #result: unknown;
 
@@ -80,7 +80,7 @@ export class Slot {
     });
   }
 
-  /** A reading that began after the last attempt has listed the item. */
+  /** Reports an item as stuck if a reading after its last attempt still lists it, although it should not. */
   stillListed(): void {
     const { done, failed } = this.outbox.settings;
     const text = `still lists item ${textOf(this.id)} after command`;
@@ -106,7 +106,7 @@ export class Slot {
     return "failed";
   }
 
-  /** Resolves when the signal is aborted, even if `send` ignores it. A later success is still recorded. */
+  /** Calls `send`. It resolves when the signal is aborted, even if `send` ignores that. A later success is recorded. */
   #send(item: OutboxItem, token: number, { done, send, timeout }: OutboxSettings): Promise<Outcome | "aborted"> {
     this.#enter("sending");
     const controller = new AbortController();
@@ -145,8 +145,8 @@ export class Slot {
   }
 
   /**
-   * `fetch` also resolves for status 500, which must not remove the item. A response does not tell whether a redirect
-   * has delivered the item or has led to a login page, so a redirect gets only a notice.
+   * Throws if `send` has returned a failed HTTP response: `fetch` also resolves for status 500. A response does not
+   * tell whether a redirect has delivered the item or has led to a login page, so a redirect gets only a notice.
    */
   #checkResponse(result: unknown): unknown {
     if (Object.prototype.toString.call(result) !== "[object Response]") return result;
@@ -159,7 +159,7 @@ export class Slot {
     return result;
   }
 
-  /** @returns whether the command has succeeded */
+  /** Runs the command that records an item's outcome. Resolves with whether it has succeeded. */
   async #record(command: string, outcome: Outcome): Promise<boolean> {
     try {
       await this.outbox.ports.commands[command]?.({ id: this.id, ...outcome }, { timeout: Number.POSITIVE_INFINITY });

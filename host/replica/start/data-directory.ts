@@ -17,7 +17,7 @@ import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ResponseFiles } from "../state/response-files.js";
 
-/** Locks the directory first, so that a second process does not even open the machine's store. */
+/** Opens a replica's data directory. It locks that first, so a second process does not even open the store. */
 export async function openDataDirectory(
   directory: string,
   machine: Machine,

@@ -70,7 +70,7 @@ export function keptBundlesIn(data: string | undefined, options: LoadOptions): K
   };
 }
 
-/** The program's types and its calls rest on these. */
+/** Says how a bundle differs from the program in name, version or handlers, on which the program's types rest. */
 function findDifference(program: Machine, bundled: Machine): string | undefined {
   if (program.name !== bundled.name) return `it has machine "${bundled.name}", and not "${program.name}"`;
   if (program.version !== bundled.version) return `it has version ${bundled.version}, and not ${program.version}`;

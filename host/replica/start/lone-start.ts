@@ -12,7 +12,7 @@ export function notAloneError(): TypeError {
 }
 
 export class LoneStart {
-  /** The names of the logged commands that ran again, and of those that this program has no code for. */
+  /** The names of the logged commands that ran again in this start. */
   readonly #replayed = new Set<string>();
   readonly #skipped = new Set<string>();
   #migrationFailure: string | undefined;
@@ -22,7 +22,7 @@ export class LoneStart {
     private readonly options: { readonly joins: boolean; readonly isDevelopment: boolean },
   ) {}
 
-  /** See `InterpreterOptions.acceptsEdit`. Only a replica in development may ask. */
+  /** Whether a replayed command may differ in development. See `InterpreterOptions.acceptsEdit`. */
   acceptsEdit(name: string, index: number, hasCode: boolean): boolean {
     if (index > this.context.phases.logEnd || !this.isAlone) return false;
     (hasCode ? this.#replayed : this.#skipped).add(name);
@@ -33,19 +33,19 @@ export class LoneStart {
     return !this.options.joins && this.context.peers().length === 0;
   }
 
-  /** Call this once the node knows its members: it loads its snapshot before that. */
+  /** Refuses what only a lone replica may do, if this one has peers. Call this once the node knows its members. */
   check(): void {
     if (this.isAlone) return;
     if (this.options.isDevelopment) throw notAloneError();
     this.context.interpreter.versions.expectCode();
   }
 
-  /** The migration or its activation has failed. */
+  /** Notes that the migration or its activation has failed. */
   upgradeFailed(message: string): void {
     this.#migrationFailure = message;
   }
 
-  /** Call this when the replica leads. Without the old version's code it can serve nothing, so a failed migration fails the start. */
+  /** Ends the start once the replica leads. Without the old version's code, a failed migration fails the start. */
   async finish(): Promise<void> {
     const { heartbeat, interpreter, node, notice, runtime, signal } = this.context;
     const { versions } = interpreter;

@@ -8,16 +8,17 @@ import type { NodeId } from "../../traits/transport.js";
 import { appliedFromLog } from "../cluster/store-position.js";
 import { addressBytesFor, clusterOf, type ReplicaParts, type ReplicaSettings } from "../parts.js";
 
-/** A larger state in memory is by default compared after each snapshot, and otherwise at an interval that depends on its size. */
+/** The largest state in memory that is compared periodically by default. A larger one is compared less often. */
 const MAX_PERIODIC_BYTES = 1 << 20;
 /**
- * The interval for a state of this size. Commands wait while a state in memory is hashed, so the interval grows with the square of the size:
- * the longer one wait is, the smaller is the share of commands that meet one.
+ * The size of state that is compared every `REFERENCE_INTERVAL_MS`. Commands wait while a state in memory is hashed, so
+ * the interval grows with the square of the size: the longer one wait is, the smaller is the share of commands that
+ * meet one.
  */
 const REFERENCE_BYTES = 10_000_000;
 const REFERENCE_INTERVAL_MS = 30_000;
 
-/** @param initial the members that the directory names as the initial ones */
+/** The options of a replica's node. `initial` has the members that the directory names as the initial ones. */
 export function nodeOptionsOf(
   machine: Machine,
   parts: ReplicaParts,

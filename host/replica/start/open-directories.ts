@@ -5,13 +5,13 @@ import { basename, dirname, join, resolve } from "node:path";
 import type { Replica } from "../api.js";
 import { notAloneError } from "./lone-start.js";
 
-/** By directory, its replica once the latest start has settled. Other copies of the library read this, so its shape must stay. */
+/** The replica of each open directory. Other copies of the library read this, so its shape must stay. */
 type Owners = Map<string, Promise<Pick<Replica, "members" | "stop" | "stopped"> | undefined>>;
 
 const OWNERS = Symbol.for("metalraft.directories");
 const shared = globalThis as { [OWNERS]?: Owners };
 
-/** @param takesOver whether to wait for earlier starts on this directory, and to stop their replica first */
+/** Starts a replica on a directory. With `takesOver`, it first awaits and stops the earlier ones there. */
 export function startIn(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica> {
   shared[OWNERS] ??= new Map();
   const owners = shared[OWNERS];
@@ -34,7 +34,7 @@ export function startIn(directory: string, takesOver: boolean, start: () => Prom
   return starting;
 }
 
-/** The directory may not exist yet. */
+/** The real path of a directory that may not exist yet. */
 function realPathOf(path: string): string {
   if (existsSync(path)) return realpathSync(path);
   return dirname(path) === path ? path : join(realPathOf(dirname(path)), basename(path));

@@ -30,7 +30,7 @@ export class StartPhases {
   #checks: Promise<void> | undefined;
   #catchingUp: Promise<void> | undefined;
 
-  /** @param check the work of the phase "checking" */
+  /** `check` does the work of the phase "checking". */
   constructor(
     private readonly context: Pick<ClusterContext, "node" | "runtime" | "signal"> & { readonly queue: QueuedMachine },
     private readonly check: () => Promise<void>,
@@ -53,7 +53,7 @@ export class StartPhases {
     this.#onLoaded();
   }
 
-  /** Call this when the leader changes. */
+  /** Starts catching up with the leader, unless that is done. Call this when the leader changes. */
   leaderChanged(): void {
     if (this.#phase !== "caught up") this.#catchingUp ??= this.#catchUp();
   }

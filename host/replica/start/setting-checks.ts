@@ -16,7 +16,7 @@ export function noDataNotice(id: NodeId): KnownNotice {
 }
 
 /**
- * Debian and Ubuntu map a machine's own name to 127.0.1.1. A member that listens on that name hears no other machine.
+ * Warns if a member's own name is a loopback address, as on Debian and Ubuntu, so that no other machine reaches it.
  * @param peers the addresses of the other members
  */
 export async function checkLoopback(

@@ -22,7 +22,7 @@ export interface StartStepsOptions {
   readonly leadership: Leadership;
   readonly lone: LoneStart;
   readonly timers: SkippingTimers;
-  /** The state has everything that the disk gives it. */
+  /** Called when the state has everything that the disk gives it. */
   onLoaded(): void;
 }
 
@@ -32,7 +32,7 @@ export class StartSteps implements StartHooks {
     private readonly options: StartStepsOptions,
   ) {}
 
-  /** The node's start applies entries already. */
+  /** Does the steps that must precede the node's start, because that applies entries already. */
   beforeNode(): void {
     const { id, node, notice, record, store } = this.context;
     if (record.facts.hasLeft)
@@ -65,7 +65,10 @@ export class StartSteps implements StartHooks {
     this.#monitorFounder();
   }
 
-  /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
+  /**
+   * Makes the first contact. Resolves when calls may be made: with `join` as a voter, alone as the leader, and
+   * otherwise without waiting for a leader.
+   */
   async join(isNew: boolean): Promise<void> {
     const { lifecycle, membership, parts } = this.options;
     if (parts.join !== undefined) return this.#joinCluster(parts.join);
@@ -78,7 +81,7 @@ export class StartSteps implements StartHooks {
     return this.options.lone.isAlone;
   }
 
-  /** An empty directory cannot tell a lost volume from a first start, so only the settings can guard a founder. */
+  /** Warns once a lone founder gets peers: with an empty directory, its settings would found a second cluster. */
   #monitorFounder(): void {
     const { id, node, notices } = this.context;
     const { events, parts } = this.options;
@@ -107,7 +110,7 @@ export class StartSteps implements StartHooks {
     });
   }
 
-  /** The wait ends when a member joins, which may take the lead or the quorum. */
+  /** Waits until a lone member leads, or until a member joins, which may take the lead or the quorum. */
   async #leadAlone(isNew: boolean): Promise<void> {
     const { events, leadership, lifecycle, parts, timers } = this.options;
     if (isNew && parts.disk !== undefined && parts.standalone !== true) await lifecycle.awaitCall();

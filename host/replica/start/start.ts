@@ -92,7 +92,7 @@ export interface ConnectionRequest {
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions<PemInput>): Promise<ReplicaData>;
-  /** See open-directories.ts. */
+  /** Runs a start on a data directory, and registers its replica there. See open-directories.ts. */
   startIn?(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica>;
   /** Checks a backup that the directory will need, before anything is written. */
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
@@ -205,7 +205,7 @@ async function assemble(
   });
 }
 
-/** An environment file may pass quotes on. Deno may forbid the variable, and a browser has none. */
+/** The values of METALRAFT_SKIP, without quotes. Empty if Deno forbids the variable, and in a browser. */
 function readSkipValues(): string[] {
   try {
     return process.env[SKIP_VARIABLE]?.match(/[^\s,"']+/g) ?? [];
@@ -214,7 +214,7 @@ function readSkipValues(): string[] {
   }
 }
 
-/** The log names the bundle that founds a cluster, so a corrected one could not get past an `initial` that fails. */
+/** Tries a bundle's `initial` first. The log names the founding bundle, so a correction would come too late. */
 async function tryInitial(machine: Machine, directory: () => Promise<string | undefined>): Promise<void> {
   try {
     await machine.initialColumns?.(directory);
@@ -250,7 +250,7 @@ export function dataInMemory(machine: Machine, id: NodeId): ReplicaData {
   return { storage: new MemoryStorage(), snapshots: new MemorySnapshotStore(), record };
 }
 
-/** @returns undefined if the replica needs TCP */
+/** Connects a replica without TCP: alone, or by the options `network` or `transport`. Undefined if it needs TCP. */
 function connectInProcess({ id, machine, members, options }: ConnectionRequest): Connection | undefined {
   const { address, join, listen, network, tls } = options;
   if (network === undefined && options.transport === undefined) {

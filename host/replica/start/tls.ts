@@ -50,7 +50,7 @@ export function portTlsOf(
   return { credentials, monitor };
 }
 
-/** Only a client may do without a certificate and a key. */
+/** Requires a certificate and a key among the TLS options. Only a client may do without them. */
 function withOwnCertificate(inputs: CredentialFiles<PemInput>): CredentialFiles<PemInput> {
   return { ...inputs, cert: pemOrPath("tls.cert", inputs.cert), key: pemOrPath("tls.key", inputs.key) };
 }

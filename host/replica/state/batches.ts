@@ -11,7 +11,7 @@ export const BATCH_MS = 20;
 const UNKNOWN_MS = BATCH_MS / 4;
 /** With each run of a command, its expected time falls to this share, unless the run took longer. */
 const DECAY = 0.5;
-/** An estimate may be wrong, so a transaction has at most this many entries, or twice as many as the one before. */
+/** The most entries of a first transaction, as estimates may be wrong. Later ones may double the one before. */
 const FIRST_LENGTH = 32;
 
 export interface QueuedEntry {
@@ -24,7 +24,7 @@ export class Batches {
   readonly #costs = new Map<string, number>();
   #lastLength = 0;
 
-  /** @param now a clock in ms */
+  /** `now` is a clock in ms. */
   constructor(
     private readonly interpreter: Interpreter,
     private readonly store: StateStore,
@@ -44,7 +44,7 @@ export class Batches {
     return count;
   }
 
-  /** Each bundle opens the store itself. So a batch ends at an activation, and where the log reaches the store. */
+  /** Applies a batch with bundles, each of which opens the store. It ends at an activation, or at the store's index. */
   async #applyInBundle(durability: Durability, entries: readonly QueuedEntry[]): Promise<number> {
     const { interpreter } = this;
     const { storedIndex } = interpreter;
@@ -76,7 +76,7 @@ export class Batches {
     return count;
   }
 
-  /** A transaction gets its last index in advance, so its length follows from the times of earlier commands. */
+  /** Applies entries in one transaction, which needs its last index first. Earlier commands' times decide that. */
   async #applyTogether(entries: readonly QueuedEntry[], durability: Durability): Promise<number> {
     const stored = entries.filter(({ index }) => index <= this.interpreter.storedIndex);
     if (stored.length > 0) return this.#applyEach(stored);
@@ -97,7 +97,7 @@ export class Batches {
     return batch.length;
   }
 
-  /** Synchronous as long as the commands are. */
+  /** Applies a batch from a position on. It is synchronous as long as the commands are. */
   #applyFrom(batch: readonly NamedEntry[], start: number): MaybePromise<void> {
     for (let at = start; at < batch.length; at++) {
       const { bytes, index, name } = batch[at] as NamedEntry;

@@ -3,15 +3,15 @@
 import { describeError } from "../../base/fs-errors.js";
 import type { Machine } from "../../machine/machine.js";
 
-/** In place of a digest: no code at all. It is active in a restored state, until the first activation. */
+/** Stands for no code at all, in place of a bundle's digest. A restored state has it until the first activation. */
 export const NO_CODE = "none";
 
 /** The bundles with which a member has been started. Their code may crash or have effects, so each is loaded only when it is needed. */
 export interface KeptBundles {
   readonly digests: readonly string[];
-  /** By digest, the errors of those whose files were not intact at the start. */
+  /** By digest, the errors of the bundles whose files were not intact at the start. */
   readonly damaged?: ReadonlyMap<string, unknown>;
-  /** @throws the reason why it cannot be run */
+  /** Loads a kept bundle. Rejects with the reason if it cannot be run. */
   load(digest: string): Promise<Machine>;
   remove(digest: string): void;
 }
@@ -27,7 +27,7 @@ export interface BundleCode extends Pick<KeptBundles, "digests" | "load"> {
   readonly standIn?: string | undefined;
 }
 
-/** See upgrades/bundle-guard.ts. */
+/** Whether a member's own bundle may be activated. See upgrades/bundle-guard.ts. */
 export type BundleState = "unchecked" | "fit" | "refused";
 
 export function foundingError(bundle: string, cause: unknown): Error {

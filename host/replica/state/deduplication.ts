@@ -52,13 +52,13 @@ const DEFAULT_KEY_BYTES = 128 << 20;
 /** The memory of a stored key besides its characters and its response. */
 export const BYTES_PER_KEY = 512;
 const HASH_BYTES = 8;
-/** The numbers at the start of the body of either kind of command. */
+/** The size of the numbers at the start of the body of a keyed command or a client's command. */
 const FIELD_BYTES = 24;
 /** With each run of a command, the expected size of its outcome falls to this share, unless the outcome was larger. */
 const DECAY = 0.99;
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
-/** Part of the format. */
+/** The limits of clients' sessions. All members must agree on them, so they are part of the format. */
 const CLIENT_LIMITS: SessionLimits = {
   ...SESSION_LIMITS,
   maxSessions: 16_384,
@@ -66,11 +66,11 @@ const CLIENT_LIMITS: SessionLimits = {
   maxResponses: 4096,
   maxSessionBytes: UNLIMITED,
 };
-/** The responses of all clients. Above it, those of the least recently used sessions are dropped. */
+/** The memory for all clients' responses. Above it, those of the least recently used sessions are dropped. */
 const MAX_CLIENT_BYTES = 64 << 20;
 const encoder = new TextEncoder();
 
-/** @param given the input before its schema, whose defaults may differ from call to call */
+/** Encodes a command with an idempotency key. `given` is the input before its schema, whose defaults may vary. */
 export function encodeKeyedCommand(
   key: string,
   given: unknown,
@@ -135,7 +135,7 @@ export function inputOf({ body, kind }: Entry): Uint8Array {
 export class Deduplication {
   /** By keyed command, the size to expect of its outcome. It is not replicated. */
   readonly outcomeBytes = new Map<string, number>();
-  /** By lifetime, so that a key keeps its own when the setting changes. */
+  /** The idempotency keys by their lifetime, so that a key keeps its own when the setting changes. */
   readonly #keys = new Map<number, KeyTable>();
   readonly #clients = new SessionTable(CLIENT_LIMITS);
 
@@ -169,7 +169,7 @@ export class Deduplication {
     return usages.reduce((sum, { bytes, size }) => sum + size * BYTES_PER_KEY + bytes, 0);
   }
 
-  /** @param isOff the command will not run. A new key is then not stored, or its retry would still fail after the correction */
+  /** Decides whether a command runs, or gets a stored response. If `isOff`, no new key is stored, for a retry. */
   decide(entry: Entry, time: number, clusterVersion: number, isOff = false): Decision {
     const now = Math.floor(time);
     if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now, clusterVersion, isOff);

@@ -22,9 +22,9 @@ import type { CommandContext } from "../../machine/machine.js";
 
 const MARK = 0xa7;
 const FORMAT = 1;
-/** From cluster version 3 on. */
+/** The format of an entry that has a caller. It needs cluster version 3. */
 const FORMAT_WITH_CALLER = 2;
-/** The layout is that of format 1. Release 1.0.0 would run the migrations differently, so it must stop at the entry. */
+/** The format of a stepwise activation, laid out like format 1. It stops 1.0.0, which would migrate differently. */
 const FORMAT_STEPWISE = 3;
 const CALLER_LENGTH_BYTES = 4;
 const KIND = 2;
@@ -38,22 +38,22 @@ const HEADER_BYTES = 44;
 const WORD = 2 ** 32;
 const NO_NAME = new Uint8Array(0);
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-/** Fields pass through this header, because a view of each entry costs more than the copy. */
+/** A scratch copy of an entry's header, because a DataView of each entry costs more than the copy. */
 const header = new Uint8Array(HEADER_BYTES);
 const view = new DataView(header.buffer);
 
 export const EntryKind = {
-  /** Body: the input. */
+  /** A command. Body: its input. */
   COMMAND: 1,
   /** Opens a session, whose id is the entry's index. Body: a nonce by which the proposer recognizes the entry. */
   REGISTER: 2,
-  /** Body: an Activation (versions.ts). */
+  /** Activates a version or a bundle. Body: an Activation (versions.ts). */
   ACTIVATE: 3,
   /** Sets the cluster's identity. Body: the new one, and the one that it replaces. */
   IDENTIFY: 4,
   /** Raises the cluster version (cluster-version.ts). Body: the version. */
   CLUSTER_VERSION: 5,
-  /** From cluster version 2 on. Their bodies are described in deduplication.ts. */
+  /** A command with an idempotency key, from cluster version 2 on. deduplication.ts describes its body. */
   KEYED_COMMAND: 8,
   CLIENT_COMMAND: 9,
   CLIENT_SESSION: 10,
@@ -83,7 +83,7 @@ export interface Entry {
   readonly name: string;
   /** The idempotency key, once it has been taken from the body. */
   readonly key?: string;
-  /** In CBOR. Like the body, it is not a copy. */
+  /** The command's caller in CBOR, if it has one. Like the body, it is not a copy. */
   readonly caller: Uint8Array | undefined;
   readonly body: Uint8Array;
 }
@@ -125,7 +125,7 @@ export function setSession(entry: Uint8Array, session: number, sequence: number,
   copyFields(header, entry, SESSION, HEADER_BYTES);
 }
 
-/** The leader sets the time and the seed. */
+/** Writes the time and a random seed into an entry. Only the leader does this. */
 export function stamp(entry: Uint8Array, time: number, random: () => number): void {
   view.setUint32(SEED, random() * WORD, true);
   view.setUint32(SEED + 4, random() * WORD, true);
@@ -141,7 +141,7 @@ export function isActivation(bytes: Uint8Array): boolean {
   return isEntry(bytes) && bytes[KIND] === EntryKind.ACTIVATE;
 }
 
-/** @throws {Error} if the entry has a later format */
+/** Decodes a log entry of a replica. Throws if the entry has a later format. */
 export function decodeEntry(bytes: Uint8Array): Entry {
   if (bytes[1] !== FORMAT && !hasCaller(bytes) && bytes[1] !== FORMAT_STEPWISE)
     throw new Error(`the log has an entry of format ${bytes[1]}: upgrade metalraft on this member`);
@@ -165,7 +165,7 @@ export function decodeEntry(bytes: Uint8Array): Entry {
 
 let lastName = "";
 
-/** Most entries have the name of the one before. */
+/** Decodes the name in an entry, with a cache: most entries have the name of the one before. */
 function nameOf(entry: Uint8Array, end: number): string {
   let isSame = end - HEADER_BYTES === lastName.length;
   for (let at = HEADER_BYTES; isSame && at < end; at++) {
@@ -176,7 +176,7 @@ function nameOf(entry: Uint8Array, end: number): string {
   return lastName;
 }
 
-/** The generator is part of the format: a later release must draw the same numbers from the same entry. */
+/** The context of a command. Its random generator is part of the format: each release must draw the same numbers. */
 export function contextOf({ caller, seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
   let counter = 0;
   const random = () => {

@@ -16,7 +16,7 @@ import {
 } from "./outcome-journal.js";
 
 export interface Execution {
-  /** The outcome as a session stores it. */
+  /** The command's outcome, encoded as a session stores it. */
   readonly response: Uint8Array;
   /** For a caller on this member: a result that needs no copy, or the error itself with its class and its stack. */
   readonly own: Outcome | undefined;
@@ -34,7 +34,7 @@ export function executeInMemory(name: string, run: () => unknown): Execution {
   }
 }
 
-/** @throws a failure of this member's store */
+/** Runs a command of a durable machine. It throws only for a failure of this member's store. */
 export function execute({ body, name }: Entry, run: () => unknown, durability: Durability): MaybePromise<Execution> {
   const fail = (error: unknown) => {
     markIfFromInput(error, body);
@@ -55,7 +55,7 @@ export interface IsolatedCommand {
   readonly entry: Entry;
   readonly index: number;
   readonly kind: TransactionKind;
-  /** Whether its changes are undone if it throws. */
+  /** Whether the command's changes are undone if it throws. */
   readonly isAtomic: boolean;
 }
 
@@ -146,7 +146,7 @@ function returned(name: string, result: unknown): Execution {
   return { response, own: typeof result === "object" ? undefined : outcome, checksum: checksumOf(outcome) };
 }
 
-/** @throws a failure of this member's store */
+/** The execution of a command that has thrown. It rethrows a failure of this member's store. */
 function threw(error: unknown, durability: Durability | undefined): Execution {
   if (durability?.isFatal(error) === true) throw error;
   return { response: encodeError(error), own: { error: detachError(error) }, checksum: checksumOf({ error }) };

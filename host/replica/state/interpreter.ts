@@ -46,11 +46,10 @@ import {
   type VersionsOptions,
 } from "./versions.js";
 
-/** Commands of one replica that may be in the log without an outcome. */
+/** The most commands of one replica that may be in the log without an outcome. */
 export const SESSION_WINDOW = 4096;
 
-/** Each run of a replica has one session. It never expires, because the time of day can jump, and it keeps every result until its
- * replica has it. */
+/** The limits of replicas' sessions, one for each run. They never expire, because the time of day can jump. */
 const LIMITS: SessionLimits = {
   ...SESSION_LIMITS,
   maxSessions: 64,
@@ -59,30 +58,30 @@ const LIMITS: SessionLimits = {
   maxSessionBytes: Number.POSITIVE_INFINITY,
 };
 
-/** The local replica's end of its session. */
+/** This replica as the client of its own session, which the interpreter reports to. */
 export interface SessionClient {
-  /** 0 while it has none. */
+  /** The id of the replica's session; 0 while it has none. */
   readonly session: number;
   completed(sequence: number, outcome: Outcome): void;
-  /** The session has made room for others. Its commands without an outcome will never be applied. */
+  /** Called when a session was dropped for others. Its commands without an outcome will never be applied. */
   evicted(session: number): void;
-  /** A command was withdrawn while this call of it was in flight. The call has had no effect. */
+  /** Called when a command was withdrawn while this call of it was in flight. The call has had no effect. */
   withdrawn(session: number, sequence: number): void;
   activated(): void;
-  /** A snapshot has replaced the sessions. */
+  /** Called when a snapshot has replaced the sessions. */
   restored(sessions: SessionTable): void;
 }
 
-/** Hears of slow commands, and of errors. */
+/** A listener for slow commands, and for commands' errors. */
 export interface CommandMonitor {
   now(): number;
   took(kind: "command", name: string, ms: number): void;
   threw(kind: "command", name: string, error: unknown): void;
 }
 
-/** Hears of each change of the state, before any query or caller can see it. */
+/** A listener for each change of the state, which it hears of before any query or caller can see it. */
 export interface ChangeListener {
-  /** @param response the command's encoded outcome */
+  /** Called when a command has run. `response` is its encoded outcome. */
   applied(entry: Entry, response: Uint8Array): void;
   replaced(): void;
 }
@@ -92,26 +91,26 @@ export interface CallListeners {
   readonly submitter: SessionClient;
   readonly handlers: CommandMonitor;
   readonly watches: ChangeListener;
-  /** An entry has opened a session. Nobody hears of an entry that a loaded state covers. */
+  /** Called when an entry has opened a session, but not for an entry that a loaded state covers. */
   registered(nonce: unknown, session: number): void;
-  /** The state may have changed. No caller has heard of it yet. */
+  /** Called when the state may have changed, before any caller hears of it. */
   changed(): void;
 }
 
 export interface AppliedCommand {
   readonly index: number;
   readonly name: string;
-  /** Its idempotency key. */
+  /** The command's idempotency key. */
   readonly key?: string | undefined;
-  /** A copy. */
+  /** A copy of the command's input. */
   readonly input: unknown;
-  /** A copy; undefined if the entry has none. */
+  /** A copy of the command's caller; undefined if the entry has none. */
   readonly caller?: unknown;
-  /** With a copy of the result or the error. */
+  /** The command's outcome, with a copy of its result or its error. */
   readonly outcome: Outcome;
   /** The version of the code that ran. */
   readonly version: number;
-  /** The proposer's session and its number for the command. */
+  /** The session of the replica that proposed the command. */
   readonly session: number;
   readonly sequence: number;
   /** Makes the command's context anew, to repeat the command. */
@@ -121,51 +120,51 @@ export interface AppliedCommand {
 /** Sees each change at once, even inside a transaction that may yet be lost. It gets the state itself, and must not change it. */
 export interface StateObserver {
   applied?(command: AppliedCommand, state: unknown): void;
-  /** The state was set up or migrated, or was replaced by a snapshot or loaded from a durable store. */
+  /** Called when the state was set up, migrated, replaced by a snapshot, or loaded from a durable store. */
   replaced?(index: number, state: unknown, version: number): void;
 }
 
 export interface InterpreterOptions extends VersionsOptions {
-  /** The last entry whose effect the store already holds. */
+  /** The index of the last entry whose effect the store already holds. */
   readonly storedIndex: number;
   readonly observer: StateObserver | undefined;
-  /** This member. */
+  /** This member's id. */
   readonly id?: number;
   /** The outcomes of earlier runs. */
   readonly journal?: OutcomeJournal | undefined;
-  /** The present ones of the member's record. */
+  /** The failed activations that the member's record has at present. */
   readonly failedActivations?: Facts["failedActivations"];
   readonly skips?: Skips;
   readonly rules?: SkipRules;
-  /** Set for a durable machine with a data directory. */
+  /** The files that keep responses across a restart. Set for a durable machine with a data directory. */
   readonly responses?: ResponseFiles | undefined;
-  /** They are made after the interpreter. */
+  /** Returns the listeners for calls. It is a function because they are made after the interpreter. */
   calls?(): CallListeners;
   /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
   readonly acceptsEdit?: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
-  /** An activation has been applied. */
+  /** Called when an activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
-  /** A snapshot or a peer's state at this index is about to replace a durable store. */
+  /** Called before a snapshot or a peer's state at this index replaces a durable store. */
   beforeCopy?(index: number): Promise<void>;
-  /** A snapshot has replaced the state. It had the shape of this version. */
+  /** Called when a snapshot has replaced the state, with the version whose shape it had. */
   onLoaded?(stateVersion: number): void;
-  /** Gets each entry that changes the version of the machine or of the cluster. */
+  /** Called with each entry that changes the version of the machine or of the cluster. */
   onVersionEntry?(index: number, entry: Uint8Array): void;
   /** The listener for changes, if there is one at present. Without a command, the whole state has changed. */
   onChange(): ((index: number, command?: AppliedCommand) => void) | undefined;
 }
 
-/** Stores a response; null if it is not known. */
+/** A function that stores a command's response; null if that is not known. */
 type Keep = (response: Uint8Array | null) => void;
 
-/** A command of the local session has run. */
+/** The outcome of a command of this replica's own session, which has yet to be reported. */
 interface Completion {
   readonly sequence: number;
   readonly execution: Execution;
 }
 
 interface SnapshotHead {
-  /** The cluster version, or {@link SNAPSHOT_WITH_RULES}. */
+  /** The snapshot's format: the cluster version, or {@link SNAPSHOT_WITH_RULES}. */
   readonly format: number;
   readonly index: number;
   readonly time: number;
@@ -178,7 +177,7 @@ interface SnapshotHead {
   readonly skipRules?: readonly SkipRule[];
 }
 
-/** A member's view of a request to turn a command off: it is a rule, the member has passed its entry without it, or neither yet. */
+/** A member's view of a request to skip a command: it is a rule, the member has finished the command, or neither. */
 export type SkipVerdict = "off" | "finished" | "open";
 
 /** This member cannot derive the state from the log, although other members may have done so. */
@@ -199,30 +198,31 @@ export class Interpreter {
   readonly rules: SkipRules;
   readonly responses: ResponseFiles | undefined;
   /**
-   * This program cannot compute the state up to this entry from the log. That state came from a durable store, a snapshot, a peer or a
-   * database that is older than the cluster, or has passed over an activation that all members have cancelled.
+   * The index up to which this program cannot compute the state from the log. That state came from a durable store, a
+   * snapshot, a peer or a database that is older than the cluster, or has passed over an activation that all members
+   * have cancelled.
    */
   resumedAt: number;
-  /** The last entry that may have changed the machine's state. */
+  /** The index of the last entry that may have changed the machine's state. */
   changedAt = 0;
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
   deduplication = new Deduplication();
   identity = NO_IDENTITY;
-  /** The last entry that was applied. */
+  /** The index of the last entry that was applied. */
   index = 0;
-  /** The last entry whose outcome was reported. */
+  /** The index of the last entry whose outcome was reported. */
   completedIndex = 0;
   readonly #options: InterpreterOptions;
   #storedIndex: number;
-  /** The last entry that the node has passed on, the last one of an adopted state, and the last one with a transaction of its own. */
+  /** The index of the last entry that the node has passed on. */
   #logIndex = 0;
   #adoptedIndex = 0;
   #isolatedIndex = 0;
   #notifiedAt = 0;
   #time = 0;
   #sessions = new SessionTable(LIMITS);
-  /** Calls that wait until the store has the changes. */
+  /** The outcomes and callbacks that wait until the store has the changes. */
   readonly #notifications: (Completion | (() => void))[] = [];
 
   constructor(options: InterpreterOptions) {
@@ -251,7 +251,7 @@ export class Interpreter {
     return Math.max(this.index, this.#storedIndex) > this.#logIndex;
   }
 
-  /** The last entry whose effect the store held when it was opened or restored. */
+  /** The index of the last entry whose effect the store held when it was opened or restored. */
   get storedIndex(): number {
     return this.#storedIndex;
   }
@@ -301,7 +301,7 @@ export class Interpreter {
     return isCall(entry.kind) ? this.#command(entry, index) : this.#control(entry, bytes, index);
   }
 
-  /** An entry of the replicas themselves. */
+  /** Applies an entry that is no command, such as an activation or the opening of a session. */
   #control(entry: Entry, bytes: Uint8Array, index: number): MaybePromise<void> {
     if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
       this.#options.onVersionEntry?.(index, bytes);
@@ -325,7 +325,7 @@ export class Interpreter {
     return !this.journal.isBorrowed(index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED;
   }
 
-  /** Once this has said "open" for a request, the command cannot finish in this run. */
+  /** This member's verdict on a request to skip a command. After "open", the command cannot finish in this run. */
   verdictOn(index: number, seedLow: number): SkipVerdict {
     if (this.rules.isGranted(index, seedLow)) return "off";
     if (this.hasOutcome({ seedLow }, index) || this.skips.has({ seedLow }, index)) return "finished";
@@ -361,7 +361,7 @@ export class Interpreter {
     invariant(resumedAt <= Math.max(index, this.#storedIndex), "a loaded state is applied or stored");
   }
 
-  /** Everything but the machine's state, as of this call. The pieces are made on demand. */
+  /** A snapshot of everything but the machine's state, as of this call. The pieces are made on demand. */
   snapshotHead(): Generator<Uint8Array> {
     if (this.isAhead || this.hasFirstState) throw new Error("the machine's store is still ahead of the log");
     const head: SnapshotHead = {
@@ -527,14 +527,14 @@ export class Interpreter {
     );
   }
 
-  /** An activation has a transaction of its own in every durable store. */
+  /** Runs `apply` in a transaction of its own, if the store is durable, as an activation needs. */
   #inTransaction(index: number, apply: () => MaybePromise<void>, kind: TransactionKind): MaybePromise<void> {
     const { durability } = this.#options.store;
     if (durability === undefined || index <= this.#storedIndex) return apply();
     return transact(durability, index, apply, this.#transactionKind(kind));
   }
 
-  /** At the founding: whether this member's store is the first state. */
+  /** Whether this member's store becomes the cluster's first state, when the cluster is founded. */
   #takesFirstState({ firstState }: Activation, index: number): boolean {
     if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.V0_3) {
       throw new Error(
@@ -583,7 +583,7 @@ export class Interpreter {
     this.#notifications.push(() => this.#calls?.submitter[reason](session, sequence));
   }
 
-  /** A command that may have come through another member before. */
+  /** Runs a command with a key or a client's session, unless it has come through another member before. */
   #runOnce(entry: Entry, index: number, keepInSession: Keep): MaybePromise<void> {
     const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion, this.#isOff(entry));
     if ("response" in decision) {
@@ -606,7 +606,7 @@ export class Interpreter {
     return this.rules.isCommandOff(name, this.versions.bundle);
   }
 
-  /** A request may have arrived while the command ran. A peer may then have skipped it, so its effect must not be kept. */
+  /** Throws if a request to skip a command has arrived while it ran, because a peer may have skipped it. */
   #expectUnrequested({ name, seedLow }: Entry, index: number): void {
     if (
       !this.rules.isRequested(index, seedLow) ||
@@ -673,7 +673,7 @@ export class Interpreter {
     });
   }
 
-  /** A durable store gets the index as it does for any entry without a command. */
+  /** Completes a skipped command with its error. A durable store gets the index, as for an entry without a command. */
   #skip(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): void {
     // After `metalraft skip --force`, the command has run before, and the later ones now meet another state.
     if (this.skips.has(entry, index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED)

@@ -11,7 +11,7 @@ export class OutcomeFile {
   #file: WalFile | undefined;
   #writing: Promise<void> | undefined;
 
-  /** Only reads. */
+  /** Reads the journal of earlier runs, and writes nothing. */
   constructor(
     private readonly directory: string,
     private readonly fileSystem: FileSystem,
@@ -19,7 +19,7 @@ export class OutcomeFile {
     this.journal = new OutcomeJournal(this.#read());
   }
 
-  /** From now on, new records are written. */
+  /** Starts writing new records to the file. */
   start(): void {
     this.journal.onFlush = () => {
       this.#writing ??= this.#write();

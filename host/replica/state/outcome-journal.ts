@@ -16,13 +16,13 @@ import { type Entry, scramble } from "./entry.js";
 import { decodeOutcome, encodeError, hasEngineClass, type Outcome } from "./outcome.js";
 
 export const OUTCOMES_FILE = "outcomes";
-/** More than the log holds between two snapshots by default. */
+/** The number of outcomes that the journal keeps: more than the log holds between two snapshots by default. */
 export const SLOTS = 1 << 18;
 const SLOT_BYTES = 8;
 const HEADER_BYTES = 16;
 export const JOURNAL_BYTES = HEADER_BYTES + SLOTS * SLOT_BYTES;
 const FORMAT = 1;
-/** Each batch of commands makes two. */
+/** Allocates the small copies of slots, of which each batch of commands makes two. */
 const copies = new SlabAllocator();
 
 /** The checksum of an error whose wording may change with the release of Node or SQLite. */
@@ -59,26 +59,26 @@ export function checksumOf(outcome: Outcome): number {
 
 export interface Difference {
   readonly index: number;
-  /** Known if the command ran in this process. */
+  /** The command's name. It is known only if the command ran in this process. */
   readonly name: string | undefined;
-  /** Whether one of the two members has skipped it. */
+  /** Whether one of the two members has skipped the command. */
   readonly isSkipped: boolean;
 }
 
 export class OutcomeJournal {
   /** The highest index that has been recorded, in any run. */
   last = 0;
-  /** The same at the start of this run. */
+  /** The highest index that had been recorded at the start of this run. */
   readonly lastAtStart: number;
-  /** Brings the file up to date. */
+  /** Called by `flush`, to write the changes to the journal's file. */
   onFlush: (() => void) | undefined;
   #view: DataView;
-  /** By slot, for the commands of this run. */
+  /** By slot, the names of the commands that have run in this process. */
   readonly #names: string[] = [];
   #firstChanged: number | undefined;
   #lastBorrowed = 0;
 
-  /** @param stored the contents of the file */
+  /** `stored` has the contents of the journal's file. */
   constructor(stored: Uint8Array = new Uint8Array(0)) {
     this.#view = resized(stored, Math.max(stored.length, HEADER_BYTES));
     const last = this.#view.getFloat64(0, true);
@@ -90,7 +90,7 @@ export class OutcomeJournal {
     return this.#firstChanged !== undefined;
   }
 
-  /** The checksum that an earlier run has recorded. */
+  /** The recorded checksum of an entry's outcome; undefined if there is no record of it. */
   find(entry: Pick<Entry, "seedLow">, index: number): number | undefined {
     const at = this.#offsetOf(index);
     return tagAt(this.#view, at) === tagOf(entry, index) ? this.#view.getInt32(at, true) : undefined;
@@ -103,6 +103,7 @@ export class OutcomeJournal {
   }
 
   /**
+   * Records the checksum of a command's outcome, which must match an earlier record of it.
    * @param isStored false for code that stands in for the active version: its outcomes must not keep that version's own code from starting
    * @throws {ChangedOutcomeError}
    */
@@ -120,7 +121,7 @@ export class OutcomeJournal {
     this.#firstChanged = isStored ? (this.#firstChanged ?? index) : index + 1;
   }
 
-  /** Call this before a caller hears of a recorded outcome. */
+  /** Writes new records to the file. Call this before a caller hears of a recorded outcome. */
   flush(): void {
     if (this.hasChanges) this.onFlush?.();
   }
@@ -201,7 +202,7 @@ export class OutcomeJournal {
     return undefined;
   }
 
-  /** The memory grows on demand. */
+  /** The offset of an index's slot. The memory grows on demand. */
   #offsetOf(index: number): number {
     const at = HEADER_BYTES + (index % SLOTS) * SLOT_BYTES;
     if (at + SLOT_BYTES > this.#view.byteLength)
@@ -210,12 +211,12 @@ export class OutcomeJournal {
   }
 }
 
-/** The last index before the slots begin again at 0. */
+/** The last index before the journal's slots wrap around to slot 0. */
 export function endOfLap(index: number): number {
   return index - (index % SLOTS) + SLOTS - 1;
 }
 
-/** Never 0, which is the tag of an empty slot. */
+/** The tag that ties a slot to an entry. It is never 0, which is the tag of an empty slot. */
 function tagOf({ seedLow }: Pick<Entry, "seedLow">, index: number): number {
   return scramble(index) ^ seedLow || 1;
 }

@@ -13,7 +13,7 @@ import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js
 const RETURNED = 0;
 const THREW = 1;
 const THREW_ERROR = 2;
-/** `[REJECTED, class, message]`: the command did not run, because of its key or its client's session. */
+/** The outcome `[REJECTED, class, message]`: the command did not run, because of its key or its client's session. */
 const REJECTED = 3;
 const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
 type Rejection = keyof typeof REJECTIONS;
@@ -21,18 +21,19 @@ const ENGINE_CLASSES = [TypeError, RangeError, SyntaxError, ReferenceError];
 const NOT_DATA = "an error that is not plain data";
 const NO_RESULT = encodeData([RETURNED]);
 
-/** An array of two items, RETURNED, and the mark of a 64-bit float. */
+/** The CBOR before a result that is a number: an array of two items, RETURNED, and the mark of a 64-bit float. */
 const NUMBER_PREFIX = [0x82, RETURNED, 0xfb];
 const NUMBER = Uint8Array.of(...NUMBER_PREFIX, 0, 0, 0, 0, 0, 0, 0, 0);
 const NUMBER_VIEW = new DataView(NUMBER.buffer, NUMBER_PREFIX.length);
 
-/** Every member stores every result until its caller has it. */
+/** Allocates the encoded results, which every member stores until their callers have them. */
 const results = new SlabAllocator();
 const handlerErrors = new WeakSet<Error>();
 
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
 /**
+ * Encodes a command's result as its session stores it.
  * @returns a view of a shared buffer: copy it to keep it for long
  * @throws {DataError} if the result is not plain data
  */
@@ -46,7 +47,7 @@ export function encodeResult(command: string, result: unknown): Uint8Array {
   return results.copy(encodeTransient([RETURNED, result]));
 }
 
-/** Of an Error, the name, the message and the fields that are plain data are kept. */
+/** Encodes a thrown value as an outcome. Of an Error, it keeps the name, the message and the plain fields. */
 export function encodeError(error: unknown): Uint8Array {
   try {
     if (!(error instanceof Error)) return encodeData([THREW, isData(error) ? error : NOT_DATA]);
@@ -91,7 +92,7 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   return { error: Object.assign(new Error(), Object.fromEntries(fields)) };
 }
 
-/** A thrown value for a caller in this process. An Error keeps its class and its stack; its data must not be the state's own objects. */
+/** Prepares a thrown value for a local caller. An Error keeps its class and stack, but none of the state's objects. */
 export function detachError(error: unknown): unknown {
   try {
     return detach(error);

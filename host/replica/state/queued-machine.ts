@@ -13,14 +13,14 @@ import { ClusterVersion } from "./cluster-version.js";
 import { isActivation } from "./entry.js";
 import type { Interpreter } from "./interpreter.js";
 
-/** Entries in one item of the queue, and so in one transaction of a durable store. */
+/** The most entries in one item of the queue, and so in one transaction of a durable store. */
 const MAX_BATCH = 512;
-/** Above this, the node takes no further entries. */
+/** The queued bytes above which the node takes no further entries. */
 const MAX_QUEUED_BYTES = 32 << 20;
 /** The memory of a queued entry besides its bytes. */
 const BYTES_PER_ENTRY = 256;
 
-/** An error of a task stops the replica. */
+/** Work in the machine's queue. An error of a task stops the replica. */
 type Task = () => MaybePromise<unknown>;
 
 export interface QueuedMachineOptions {
@@ -36,17 +36,17 @@ export interface QueuedMachineOptions {
   /** Runs just before an entry whose index a request of METALRAFT_SKIP names. */
   readonly beforeRequested: (entry: QueuedEntry) => Promise<void>;
   readonly tracer: () => EntryTracer | undefined;
-  /** An entry could not be applied. Resolves if the state was replaced by one that has the entry. */
+  /** Called when an entry could not be applied. Resolves if the state was replaced by one that has the entry. */
   readonly recover: (error: unknown) => Promise<void>;
-  /** The machine cannot continue. */
+  /** Called when the machine cannot continue. */
   readonly onFailure: (error: unknown) => void;
-  /** The state could not be read for a comparison. */
+  /** Called when the state could not be read for a comparison. */
   readonly onDigestError: (error: unknown) => void;
-  /** A snapshot or a comparison has failed. */
+  /** Called when reading the state for a snapshot or a comparison has failed. */
   readonly onReadError: (error: unknown) => void;
 }
 
-/** See faulty-code/replay-tracer.ts. */
+/** Applies suspect entries one by one, to find one that ends the process. See faulty-code/replay-tracer.ts. */
 export interface EntryTracer {
   /** Whether this entry is to be applied alone, through {@link trace}. */
   covers(index: number): boolean;
@@ -58,7 +58,7 @@ class Abandoned extends Error {
 }
 
 export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom {
-  /** The node then checks a snapshot before the machine gets it, and passes no entries meanwhile. */
+  /** Makes the node check a snapshot before the machine gets it, and pass no entries meanwhile. */
   readonly isLarge = true;
   backlog: Promise<void> | undefined;
   readonly #options: QueuedMachineOptions;
@@ -66,12 +66,12 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #seal: "none" | "wanted" | "set" = "none";
   #hasEntries = false;
   #snapshots = 0;
-  /** Tasks, and batches of entries. */
+  /** The queued work: tasks, and batches of entries. */
   #queue: (Task | QueuedEntry[])[] = [];
   #queuedBytes = 0;
   /** The last index before the entries that are queued. */
   #queuedAfter = 0;
-  /** See {@link pausedMs}. */
+  /** The total of the past pauses, and the start of the present one. See {@link pausedMs}. */
   #pauses = { ms: 0, since: undefined as number | undefined };
   #endBacklog: (() => void) | undefined;
   #working: Promise<void> | undefined;
@@ -80,7 +80,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #restoration: BytePipe | undefined;
   /** For each stream that has not ended, the function that abandons it. */
   readonly #streams = new Set<() => void>();
-  /** Those of them that have had their turn in the queue. */
+  /** For each stream that has begun to read the state, the function that abandons it. */
   readonly #readers = new Set<() => void>();
 
   constructor(options: QueuedMachineOptions) {
@@ -120,7 +120,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     return this.#seal === "set";
   }
 
-  /** The state stays as it is: later entries are dropped, and later snapshots fail. */
+  /** Freezes the state: later entries are dropped, and later snapshots fail. */
   seal(): void {
     this.#seal = "set";
   }
@@ -157,7 +157,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   }
 
   /**
-   * The node limits the time of its ticks, so this needs no clock.
+   * Applies an entry without the queue. The node limits the time of its ticks, so this needs no clock.
    * @returns false if the entry has to be queued after all
    */
   #applyAtOnce(bytes: Uint8Array, index: number): boolean {
@@ -223,12 +223,12 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     return this.#options.store.comparedState !== undefined;
   }
 
-  /** See `RaftNodeOptions.comparedState`. */
+  /** The state as bytes that members compare. See `RaftNodeOptions.comparedState`. */
   comparedState(): AsyncIterableIterator<Uint8Array> {
     return this.#stream((resume) => this.#readComparedState(resume));
   }
 
-  /** With an error, the member takes no part in this comparison. */
+  /** Reads the state for a comparison. If it throws, the member takes no part in this comparison. */
   async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, onDigestError, store } = this.#options;
     const { clusterVersion, machine } = interpreter.versions;
@@ -294,7 +294,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     return stream;
   }
 
-  /** The old state stays until the new one is complete: a restoration may be abandoned. */
+  /** Does nothing: the old state stays until the new one is complete, because a restore may be abandoned. */
   vacate(): void {}
 
   restoring(): SnapshotSink {

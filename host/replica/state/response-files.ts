@@ -14,11 +14,11 @@ import type { FileSystem, WalFile } from "../../storage/fs/file-system.js";
 
 const FILE_NAME = /^responses-(\d+)$/;
 const FILE_BYTES = 4 << 20;
-/** The index and the length. */
+/** The size of a record's index and length. */
 const HEAD_BYTES = 12;
 
 export interface ResponseFilesOwner {
-  /** The newest snapshot has the responses up to here. */
+  /** The index up to which the newest snapshot has the responses. */
   snapshotIndex(): number;
   onError(error: unknown): void;
 }
@@ -26,7 +26,7 @@ export interface ResponseFilesOwner {
 export class ResponseFiles {
   /** By index, the responses of earlier runs. */
   readonly #earlier = new Map<number, Uint8Array>();
-  /** By the number of a file, its highest index. */
+  /** The highest index in each file of responses, by the file's number. */
   readonly #lastIndexes = new Map<number, number>();
   #owner: ResponseFilesOwner | undefined;
   #number = 0;
@@ -93,7 +93,7 @@ export class ResponseFiles {
     if (this.#isFailing || this.#size >= FILE_BYTES) await this.close();
   }
 
-  /** The next record begins a new file. */
+  /** Closes the current file. The next record begins a new one. */
   async close(): Promise<void> {
     await Promise.all(this.#writes.splice(0));
     this.#file?.close();

@@ -17,7 +17,7 @@ export const SKIP_VARIABLE = "METALRAFT_SKIP";
 
 const MAX_SLOW_COMMANDS = 32;
 
-/** A rule that is in effect. */
+/** A rule in effect that turns a command off, from a certain entry on. */
 export interface SkipRule {
   readonly index: number;
   readonly seed: number;
@@ -36,13 +36,13 @@ interface RuleRecord {
   durable?(): Promise<void>;
 }
 
-/** Names are escaped, so that a value needs no quotes in a shell or in YAML. */
+/** The value of METALRAFT_SKIP for a handler. Its name is escaped, so it needs no quotes in a shell or in YAML. */
 export function skipValueOf(kind: "command" | "query" | "due", name: string, place: string): string {
   const encode = (char: string) => [...new TextEncoder().encode(char)].map((byte) => `+${byte.toString(16)}`).join("");
   return `${kind === "due" ? "due." : ""}${name.replace(/[^\w-]/gu, encode)}@${place}`;
 }
 
-/** @returns the index and the seed; undefined unless the text ends with those of an entry */
+/** The index and the seed of the entry that a text ends with; undefined if it ends otherwise. */
 export function entryIn(text: string): [index: number, seed: number] | undefined {
   const [, index, seed] = /(?:^|@)(\d{1,15})\.(\d{1,10})$/.exec(text) ?? [];
   return index === undefined ? undefined : [Number(index), Number(seed)];
@@ -53,13 +53,10 @@ export class SkipRules {
   /** By index, the seeds of the requests. A restored cluster reaches the same index with another seed. */
   readonly #requests = new Map<number, Set<number>>();
   readonly #peerValues = new Map<NodeId, readonly string[]>();
-  /** The values of this member and of its peers. */
+  /** The METALRAFT_SKIP values of this member and of its peers. */
   #allValues: ReadonlySet<string>;
 
-  /**
-   * @param record without `update`, it is only read
-   * @param values those of this member's variable
-   */
+  /** A `record` without `update` is only read. `values` are those of this member's METALRAFT_SKIP. */
   constructor(
     private readonly record: RuleRecord,
     readonly values: readonly string[] = [],
@@ -74,7 +71,7 @@ export class SkipRules {
     );
   }
 
-  /** For the handlers that only read the state. */
+  /** Whether METALRAFT_SKIP has turned off a query or a timer's function, which only read the state. */
   isReaderOff(kind: "query" | "due", name: string, bundle: string | undefined): boolean {
     return this.#allValues.size > 0 && this.#allValues.has(skipValueOf(kind, name, bundle ?? ""));
   }
@@ -88,19 +85,19 @@ export class SkipRules {
     for (const peer of this.#peerValues.keys()) if (!peers.includes(peer)) this.learnValues(peer, []);
   }
 
-  /** @param text is ignored unless it names an entry */
+  /** Notes a request to skip a command. A text that names no entry is ignored. */
   request(text: string): void {
     const entry = entryIn(text);
     if (entry !== undefined) this.#requests.set(entry[0], new Set(this.#requests.get(entry[0])).add(entry[1]));
   }
 
-  /** @param seed default: any */
+  /** Whether a request names the entry at this index; with any seed, if none is given. */
   isRequested(index: number, seed?: number): boolean {
     const seeds = this.#requests.size === 0 ? undefined : this.#requests.get(index);
     return seeds !== undefined && (seed === undefined || seeds.has(seed));
   }
 
-  /** The entries of all requests and rules. */
+  /** The index and the seed of each entry that a request or a rule names. */
   entries(): [index: number, seed: number][] {
     const requested = [...this.#requests].flatMap(([index, seeds]) => [...seeds].map((seed) => [index, seed]));
     return [...requested, ...Object.entries(this.#granted).map((entry) => entry.map(Number))] as [number, number][];
@@ -110,13 +107,13 @@ export class SkipRules {
     return this.record.facts.skipRules?.[index] === seed;
   }
 
-  /** Resolves when the record is durable. Otherwise a durable store could pass the entry, and its next start not know that the command is off. */
+  /** Turns requests into rules, durably. Else a durable store could pass the entry, and a restart forget the rule. */
   async grant(rules: readonly Pick<SkipRule, "index" | "seed">[]): Promise<void> {
     this.#keep({ ...this.#granted, ...seedsOf(rules) });
     await this.record.durable?.();
   }
 
-  /** A command has finished after its remedy was printed. The journal of outcomes says so too, but may not survive a power failure. */
+  /** Records that a command has finished after its remedy was printed. The journal may lose that at a power failure. */
   noteSlow(index: number, seed: number): void {
     const latest = Object.entries({ ...this.record.facts.slowCommands, [index]: seed }).slice(-MAX_SLOW_COMMANDS);
     this.record.update?.({ slowCommands: Object.fromEntries(latest) }).catch(() => undefined);
@@ -130,7 +127,7 @@ export class SkipRules {
     this.#inEffect = [...this.#inEffect, rule];
   }
 
-  /** For the head of a snapshot. */
+  /** The rules that are in effect, for the head of a snapshot. */
   get inEffect(): readonly SkipRule[] {
     return this.#inEffect;
   }
@@ -146,7 +143,7 @@ export class SkipRules {
     return this.record.facts.skipRules ?? {};
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Stores the rules in the member's record. A write that fails is made up for by the next one. */
   #keep(rules: SkippedCommands): void {
     if (JSON.stringify(rules) === JSON.stringify(this.#granted)) return;
     this.record.update?.({ skipRules: Object.keys(rules).length === 0 ? undefined : rules }).catch(() => undefined);

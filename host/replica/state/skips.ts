@@ -8,12 +8,15 @@ import type { MemberFacts, SkippedCommands } from "../../member/directory/record
 import type { Entry } from "./entry.js";
 
 export interface SkipFacts extends Pick<MemberFacts, "skipped"> {
-  /** The indexes that `metalraft skip` has added since the last start. It cannot read a durable store, which may hold them already. */
+  /**
+   * The indexes that `metalraft skip` has added since the last start. That command cannot read a durable store, which
+   * may hold them already.
+   */
   readonly uncheckedSkips?: readonly number[] | undefined;
 }
 
 export class Skips {
-  /** @param record without `update`, it is only read */
+  /** A `record` without `update` is only read. */
   constructor(private readonly record: { readonly facts: SkipFacts; update?(change: SkipFacts): Promise<void> }) {}
 
   get all(): SkippedCommands | undefined {
@@ -28,10 +31,7 @@ export class Skips {
     this.#keep({ ...this.all, ...commands });
   }
 
-  /**
-   * Call this at the start.
-   * @returns the new decisions that came too late, and are dropped
-   */
+  /** Drops the new skips of commands that were applied already, and returns their indexes. Call this at the start. */
   dropApplied(isApplied: (index: number, seedLow: number) => boolean): number[] {
     const { uncheckedSkips } = this.record.facts;
     if (uncheckedSkips === undefined) return [];
@@ -41,25 +41,25 @@ export class Skips {
     return late;
   }
 
-  /** The field for the head of a snapshot. */
+  /** The skipped commands up to an index, as the field for the head of a snapshot. */
   save(last: number): SkipFacts {
     const skipped = select(this.all, (index) => index <= last);
     return skipped === undefined ? {} : { skipped };
   }
 
-  /** A state may come from a member that has run a command which this member has skipped, or the reverse. */
+  /** Takes over a loaded state's skips up to `last`. Its member may have decided otherwise than this one. */
   load(last: number, { skipped }: SkipFacts): void {
     this.#keep({ ...skipped, ...select(this.all, (index) => index > last) });
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Stores the skipped commands in the member's record. A write that fails is made up for by the next one. */
   #keep(commands: SkippedCommands): void {
     const skipped = select(commands, () => true);
     if (JSON.stringify(skipped) !== JSON.stringify(this.all)) this.record.update?.({ skipped }).catch(() => undefined);
   }
 }
 
-/** @returns undefined if there are none */
+/** The skipped commands whose index is wanted; undefined if there are none. */
 function select(
   commands: SkippedCommands | undefined,
   isWanted: (index: number) => boolean,

@@ -18,7 +18,7 @@ export type Handler =
       readonly kind: "command";
       readonly name: string;
       readonly index: number;
-      /** The low word of its entry's seed; undefined if it has finished before, and must not be skipped. */
+      /** The low word of the command's seed; undefined if it has finished before, and must not be skipped. */
       readonly seed: number | undefined;
       readonly bundle: string | undefined;
     }
@@ -32,10 +32,10 @@ export type Handler =
       readonly activation?: number | undefined;
     };
 
-/** In a text of the watchdog, these stand for the index and the seed of the running command. */
+/** The placeholder for the running command's index in a text of the watchdog. */
 export const INDEX = "\x01";
 export const SEED = "\x02";
-/** This stands for the ids of an outbox's items in flight. */
+/** The placeholder for the ids of an outbox's items in flight, in a text of the watchdog. */
 export const ITEMS = "\x03";
 
 /** A replica's end of the watchdog. */
@@ -43,18 +43,19 @@ export interface Watchdog {
   /** The notes of the handler and the sends during which the last run has ended. */
   readonly lastNotes?: readonly string[] | undefined;
   /**
+   * Gives the watchdog a text that it may have to print.
    * @param note for the next start, if the process ends while the text is shown
    * @returns the number of the text
    */
   register(text: string, note: string | undefined): number;
-  /** @param text is printed if nothing else is shown in time; 0 while no handler runs */
+  /** Tells the watchdog which handler runs. It prints `text` unless something else is shown in time; 0 for none. */
   show(text: number, index: number, seed: number, hasAwaited?: boolean): void;
-  /** @param text is printed if the event loop is blocked before the returned function is called */
+  /** Tells the watchdog of a send. It prints `text` if the event loop blocks before the returned function is called. */
   showSend?(text: number, item: string): () => void;
   close(): void;
 }
 
-/** @param index replaces that of a command */
+/** Names a handler in a message. `index`, if given, is shown in place of a command's own. */
 export function nameHandler(handler: Handler, index?: string): string {
   if ("version" in handler) return `${handler.kind}() of version ${handler.version}`;
   const name = escapeControls(handler.name);
@@ -76,7 +77,7 @@ export interface StallListener {
    */
   advise?(handler: Handler): string;
   stalled(handler: Handler): void;
-  /** A stalled handler has finished after all. */
+  /** Called when a stalled handler has finished after all. */
   finished?(handler: Handler, ms: number): void;
 }
 
@@ -87,11 +88,11 @@ interface Run {
 }
 
 export class StallMonitor {
-  /** Handlers run one at a time. */
+  /** The handler that is running. Handlers run one at a time. */
   #run: Run | undefined;
-  /** One timer serves all handlers that begin before it fires. */
+  /** Cancels the stall timer. One timer serves all handlers that begin before it fires. */
   #cancelTimer: (() => void) | undefined;
-  /** In ms. */
+  /** The ms after which a running handler counts as stalled. */
   readonly limit: number;
   readonly #watchdog: Watchdog | undefined;
   /** By name, the handlers whose texts the watchdog has. */
@@ -147,7 +148,7 @@ export class StallMonitor {
     }) as Result;
   }
 
-  /** @returns the handler that was running */
+  /** Gives up the running handler, so that its outcome is dropped, and returns that handler. */
   abandon(): Handler | undefined {
     if (this.#run !== undefined) this.#run.state = "abandoned";
     return this.#run?.handler;
@@ -158,7 +159,7 @@ export class StallMonitor {
     this.#show(undefined);
   }
 
-  /** @returns whether the outcome is still wanted */
+  /** Ends the watch over a handler's run. Returns whether its outcome is still wanted. */
   #end(run: Run): boolean {
     if (this.#run === run) {
       this.#run = undefined;
@@ -216,7 +217,7 @@ export class StallMonitor {
   }
 }
 
-/** For two handlers of the same name. */
+/** Whether the watchdog would print the same text for two handlers of the same name. */
 function hasSameText(one: Handler, other: Handler): boolean {
   if (one.kind !== other.kind) return false;
   if ("version" in one || "version" in other) return JSON.stringify(one) === JSON.stringify(other);

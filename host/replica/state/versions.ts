@@ -18,11 +18,11 @@ export const DEVELOPMENT_HINT = ". In development, you can delete the data direc
 /** A version of a machine, as members compare it. */
 export interface MachineVersion {
   readonly version: number;
-  /** A program may gain commands without a new version. They, too, wait until all members have them. */
+  /** The names of the commands. New ones need no new version, but wait until all members have them. */
   readonly commands: readonly string[];
-  /** {@link Machine.codeDigest} */
+  /** Names the exact code of this version. See {@link Machine.codeDigest}. */
   readonly codeDigest?: string;
-  /** {@link Machine.bundle} */
+  /** The digest of the bundle that has this version. See {@link Machine.bundle}. */
   readonly bundle?: string;
   /** In a member's description: the newest cluster version that its library has. */
   readonly clusterVersion?: number;
@@ -36,9 +36,9 @@ export interface MachineVersion {
 }
 
 export interface Activation extends MachineVersion {
-  /** The version before ran with its own code, which a later version cannot stand in for. */
+  /** Whether the version before ran with its own code, which a later version cannot stand in for. */
   readonly needsPrevious: boolean;
-  /** At the founding: the member whose store is the first state, in place of `initial`. */
+  /** When the cluster is founded: the id of the member whose store is the first state, in place of `initial`. */
   readonly firstState?: number;
 }
 
@@ -66,7 +66,7 @@ export class ActivationError extends Error {
 
 /** The part of a snapshot's head that is about versions. */
 export interface SavedVersions extends MachineVersion {
-  /** Above `version` if the state was migrated before the activation. Only 0.2.0 wrote such snapshots. */
+  /** The version whose shape the state has. Only 0.2.0 wrote snapshots in which it is above `version`. */
   readonly stateVersion: number;
 }
 
@@ -116,7 +116,7 @@ function chainOf(machine: Machine | undefined): Machine[] {
 
 export interface MissingBundle {
   readonly description: string;
-  /** Its files are there, and its code does not load. The description then ends with the remedy. */
+  /** Set if the bundle's files are there, but its code does not load. The description then ends with the remedy. */
   readonly isIntact?: true;
 }
 
@@ -129,26 +129,26 @@ export interface VersionsOptions {
   readonly isDevelopment?: boolean;
   /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
   mayLackCode?(): boolean;
-  /** A kept bundle is needed, and cannot be run. */
+  /** Called when a kept bundle is needed, and cannot be run. */
   onUnusable?(digest: string, error: unknown): void;
 }
 
 export class Versions {
-  /** A {@link ClusterVersion}. */
+  /** The {@link ClusterVersion} that the log has reached. */
   clusterVersion: number = ClusterVersion.V0_2;
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
   readonly #options: VersionsOptions;
   readonly #own: Machine;
   readonly #bundles: BundleCode | undefined;
-  /** By digest, the kept bundles that were needed, and why the others among them cannot be run. */
+  /** The machines of the kept bundles that have been loaded, by digest. */
   readonly #loaded = new Map<string, Machine>();
   readonly #faults = new Map<string, unknown>();
   readonly #store: StateStore;
   /** The machine whose `open` has opened a durable store. */
   #opener: Machine;
   #bundle: string | undefined;
-  /** The chain of the active bundle, or else of the program. It is empty if this member lacks that bundle. */
+  /** The active bundle's machine, or else the program's, with its previous ones. Empty if that bundle is missing. */
   #machines: readonly Machine[];
   #version = 0;
   #hasRunStepwise = false;
@@ -207,12 +207,12 @@ export class Versions {
     return !this.#machines.includes(this.#machine);
   }
 
-  /** @throws if the program {@link lacksCode}, unless that is a bundle's */
+  /** Throws if the program {@link lacksCode}, unless the missing code is a bundle's. */
   expectCode(): void {
     if (this.lacksCode && this.#machines.length > 0) throw this.#lacksPrevious(this.#version);
   }
 
-  /** @returns undefined if this member has the code of a release */
+  /** Describes the bundle that a release needs and this member cannot run; undefined if it has the code. */
   findMissingBundle(release: MachineVersion = this.active): MissingBundle | undefined {
     const bundle = this.#bundleOf(release);
     if (this.#chainOf(bundle).length > 0) return undefined;
@@ -266,7 +266,7 @@ export class Versions {
     return this.#version > 0 && this.#machine.version > this.#version && this.#machine.migrate !== undefined;
   }
 
-  /** See `ComparisonPolicy.method`. Code that stands in for the active version has its own shape of state, and its own digest. */
+  /** Names how states are compared (`ComparisonPolicy.method`). Code that stands in for another version has its own. */
   get comparisonMethod(): string {
     const { digest, version } = this.#machine;
     return `${version === this.#version ? "" : `version ${version} `}${digest?.method ?? ""}`;
@@ -305,7 +305,7 @@ export class Versions {
     }
   }
 
-  /** See `StallMonitor.run`. Only a durable machine's handlers may be asynchronous. */
+  /** Runs a handler under the stall monitor. Only a durable machine's handlers may be asynchronous. */
   run<Result>(handler: Handler, call: () => Result): Result {
     const { stalls } = this.#options;
     return stalls === undefined ? call() : stalls.run(handler, call, this.#store.durability !== undefined);
@@ -315,7 +315,7 @@ export class Versions {
     return this.#commands.has(name);
   }
 
-  /** @returns why a member with this release cannot join */
+  /** Says why a member with this release cannot join; undefined if it can. */
   checkJoin(release: MachineVersion): string | undefined {
     const { active } = this;
     if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
@@ -339,6 +339,7 @@ export class Versions {
   }
 
   /**
+   * Applies an activation: switches to its code, and migrates the state.
    * @param changesState false if the store already holds the effect of this entry
    * @param index that of the entry; undefined if later commands are known to have run
    */
@@ -365,7 +366,7 @@ export class Versions {
     return this.#migrate(from.version, bundle === undefined ? undefined : index);
   }
 
-  /** @returns a function that makes the present version the active one again */
+  /** Returns a function that makes the present version the active one again. */
   savepoint(): () => void {
     const [version, commands, bundle] = [this.#version, this.#commands, this.#bundle];
     const [machine, machines] = [this.#machine, this.#machines];
@@ -414,14 +415,14 @@ export class Versions {
     if (own === undefined || own !== (release.codeDigest ?? own)) throw new Error(describeOtherCode(release));
   }
 
-  /** @throws if the release has a bundle, and the program has none */
+  /** The bundle of a release; undefined in development. Throws if it has one, and the program has none. */
   #bundleOf({ bundle }: Pick<MachineVersion, "bundle">): string | undefined {
     if (bundle === undefined || this.#options.isDevelopment === true) return undefined;
     if (this.#bundles === undefined) throw bundleNeededError();
     return bundle;
   }
 
-  /** The one place that decides which code runs for a bundle. */
+  /** The machine that runs for a bundle, with its previous ones. Only this method decides that. */
   #chainOf(bundle: string | undefined): Machine[] {
     const digest = bundle ?? this.#bundles?.standIn;
     return chainOf(digest === undefined || digest === this.#own.bundle ? this.#own : this.#loaded.get(digest));
@@ -466,7 +467,7 @@ export class Versions {
     return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version, activation));
   }
 
-  /** @returns the migrated state, or a promise of it */
+  /** Runs a chain's migrations from one version to another. Returns the migrated state, or a promise of it. */
   #migrated(chain: readonly Machine[], state: unknown, from: number, to: number, activation?: number): unknown {
     const next = chain.findLast(({ version }) => version > from && version <= to);
     if (next === undefined) return state;

@@ -18,7 +18,7 @@ import type { ReplicaParts } from "../parts.js";
 import { type BundleCode, type BundleState, bundleNeededError, type KeptBundles, NO_CODE } from "../state/bundles.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 
-/** With more, an activation is followed by a snapshot. A quiet cluster would otherwise replay all its past bundles at each start. */
+/** With more kept bundles, a snapshot follows an activation. A quiet cluster would else replay all at each start. */
 const MAX_KEPT_WITHOUT_SNAPSHOT = 4;
 
 export interface BundleGuardOptions {
@@ -32,7 +32,7 @@ export interface BundleGuardOptions {
   snapshotSoon(): void;
   /** Whether an activation has begun that may still fail. Its bundle looks active meanwhile. */
   isActivating(): boolean;
-  /** The peers should hear of the new state. */
+  /** Called when the bundle's state has changed, so that the peers should hear of it. */
   onChecked(): void;
   onFailure(error: Error): void;
 }
@@ -58,9 +58,9 @@ export async function noteBundle({ bundle }: Machine, parts: ReplicaParts): Prom
 }
 
 export class BundleGuard {
-  /** The last check, with the active release at that time. */
+  /** The last check of this member's bundle: the release that was active then, and the reason for any refusal. */
   #checked: { readonly release: string; readonly refusal: string | undefined } | undefined;
-  /** The digests that are still on the disk. */
+  /** The digests of the bundles that are still on the disk. */
   readonly #digests: Set<string>;
 
   constructor(
@@ -93,7 +93,7 @@ export class BundleGuard {
     return "the restored state waits for the activation of a bundle. If that needs a migration, all members must be up";
   }
 
-  /** Call this regularly. */
+  /** Checks whether this member's bundle may be activated, and deletes unneeded bundles. Call this regularly. */
   async check(): Promise<void> {
     const { interpreter, phases, signal } = this.context;
     const { clusterVersion, version } = interpreter.versions;
@@ -104,7 +104,7 @@ export class BundleGuard {
     this.#collect();
   }
 
-  /** Call this when an activation has been applied. */
+  /** Updates which bundles are needed, and deletes the others. Call this when an activation has been applied. */
   activated(): void {
     const { interpreter, phases, record } = this.context;
     const { [interpreter.versions.bundle ?? NO_CODE]: until, ...neededUntil } = record.facts.bundles?.neededUntil ?? {};
@@ -150,7 +150,7 @@ export class BundleGuard {
     return this.options.findSchemaGap();
   }
 
-  /** A restored state and a lone member can do without the active bundle, since their own is about to take its place. */
+  /** Requires the active bundle's code. A restored state and a lone member may wait for their own bundle instead. */
   #expectCode(): void {
     const { id, interpreter, machine, peers } = this.context;
     const { versions } = interpreter;
@@ -165,7 +165,7 @@ export class BundleGuard {
     this.options.onFailure(new Error((mayWait ? this.refusal : undefined) ?? message));
   }
 
-  /** A bundle that is neither active nor this member's own is needed until the present index at most. */
+  /** Deletes the kept bundles that are not in use, once no snapshot from their time is left to replay from. */
   #collect(): void {
     const { interpreter, machine, record } = this.context;
     const { index, versions } = interpreter;
@@ -196,7 +196,7 @@ export class BundleGuard {
     }
   }
 
-  /** A write that fails is made up for by the next one. */
+  /** Stores facts about bundles in the member's record. A write that fails is made up for by the next one. */
   #keep(change: BundleFacts, more: Pick<Facts, "versionEntries"> = {}): void {
     const { record } = this.context;
     record.update({ ...more, bundles: { ...record.facts.bundles, ...change } }).catch(() => undefined);

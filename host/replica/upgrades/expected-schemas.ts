@@ -6,7 +6,7 @@ import type { Machine } from "../../machine/machine.js";
 import { type Columns, findMissing, type Missing } from "../../machine/sqlite/schema/columns.js";
 
 const MAX_NAMED = 5;
-/** An imported database counts as one of the running version, so `migrate` never sees it. */
+/** The hint for an imported database, which counts as one of the running version, so that `migrate` never sees it. */
 export const IMPORT_HINT =
   "If you have just imported this database, migrate the original file first, and import it again into a new cluster";
 
@@ -54,7 +54,7 @@ export class ExpectedSchemas {
     return this.#versions.has(version);
   }
 
-  /** @param real of the database on which that version runs */
+  /** Finds what a version expects that the `real` database on which it runs lacks. */
   checkRunning(version: number, real: Columns): SchemaGap | undefined {
     return this.#check(version, real, (names) =>
       version < this.newest.version
@@ -64,7 +64,7 @@ export class ExpectedSchemas {
     );
   }
 
-  /** @param real of a database that has just been migrated to that version */
+  /** Finds what a version expects that the `real` database lacks just after its migration to that version. */
   checkMigrated(version: number, real: Columns): SchemaGap | undefined {
     return this.#check(
       version,
@@ -90,7 +90,7 @@ export function nameMissing(missing: readonly Missing[]): string {
   return shortList(names, ", ", MAX_NAMED);
 }
 
-/** @param subject with its verb */
+/** The message for a `previous` that needs names which the database lacks. `subject` includes its verb. */
 export function describeWrongPrevious(subject: string, names: string): string {
   return (
     `${subject} ${names}, which the database lacks. So previous is not the deployed program: it may import the new schema. ` +

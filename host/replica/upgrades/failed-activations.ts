@@ -27,7 +27,7 @@ export class FailedActivations implements PeerSubscriber {
   /** The index of the last activation that this run has begun without a result from an earlier run. */
   #begunAt = 0;
 
-  /** @param isCopying whether the machine's queue waits for the state of a peer */
+  /** `isCopying` says whether the machine's queue waits for the state of a peer. */
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
@@ -69,7 +69,7 @@ export class FailedActivations implements PeerSubscriber {
     };
   }
 
-  /** Runs in the machine's queue, before an activation. */
+  /** Makes sure that a failed migration can be undone. It runs in the machine's queue, before an activation. */
   async prepare({ bytes, index }: QueuedEntry): Promise<void> {
     const { interpreter, record } = this.context;
     if (index <= Math.max(interpreter.index, interpreter.storedIndex)) return;
@@ -80,14 +80,14 @@ export class FailedActivations implements PeerSubscriber {
     await this.rehearsals.renewSavepoint(activation);
   }
 
-  /** Call this when an activation has raised the version. */
+  /** Records that this member has got past an activation. Call this when one has raised the version. */
   notePass(index: number): void {
     const { record } = this.context;
     if (index > (record.facts.migratedAt ?? 0)) record.update({ migratedAt: index }).catch(() => undefined);
   }
 
   /**
-   * Call this from the machine's queue.
+   * Cancels an activation that has failed, if it has on all members. Call this from the machine's queue.
    * @returns false if the activation stands, or the replica stops
    * @throws the error, if it is this member's own
    */

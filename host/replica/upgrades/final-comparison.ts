@@ -7,11 +7,11 @@ import { sleep } from "../../base/runtime.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
 
-/** A member that never takes part, as with `compare: "never"`, must not bar the activation. */
+/** The most comparisons before an activation, so that a member with `compare: "never"` does not bar it. */
 const MAX_ROUNDS = 3;
 
 export class FinalComparison {
-  /** The indexes at which the members have loaded the states that the rounds were about. */
+  /** The indexes at which the members had loaded their states when the present comparisons began, as text. */
   #loads = "";
   #roundsLeft = MAX_ROUNDS;
 
@@ -26,7 +26,7 @@ export class FinalComparison {
     return isUpgrade && peers().length > 0 && (this.#roundsLeft > 0 || this.#loads !== this.#presentLoads());
   }
 
-  /** A difference shows in the node's health. */
+  /** Compares the members' states once. A difference shows in the node's health. */
   async run(signal: AbortSignal): Promise<void> {
     const { electionTimeout, node, runtime } = this.context;
     const loads = this.#presentLoads();

@@ -26,7 +26,7 @@ export class MissingNames {
     return this.#fault?.version === this.context.interpreter.versions.machine.version ? this.#fault.reason : undefined;
   }
 
-  /** A command or a query has thrown. */
+  /** Checks whether the error of a command or a query names a missing table or column. */
   callFailed(error: unknown): void {
     const { interpreter, machine, queue, store } = this.context;
     const { strict = machine.strict } = interpreter.versions.machine;

@@ -18,17 +18,17 @@ import type { ProgramContext } from "../context.js";
 import { type Activation, MigrationError } from "../state/versions.js";
 import type { SchemaGuard } from "./schema-guard.js";
 
-/** A failed migration is tried again after this many election timeouts, or this many times its duration. */
+/** A failed migration is tried again after at least this many election timeouts. */
 const RETRY_TIMEOUTS = 5;
 const IDLE_PER_COST = 100;
 /** Election timeouts for which one attempt of the leader waits for the other members. */
 const ATTEMPT_TIMEOUTS = 2;
-/** Each failed activation stays in the members' records. */
+/** The most failed activations before this program gives up, because each stays in the members' records. */
 const MAX_FAILED_ACTIVATIONS = 3;
 
 interface Request {
   readonly version: number;
-  /** The rehearsal needs a state that has at least the entries up to here. */
+  /** The index of an entry that the state must include before the migration's dry run. */
   readonly index: number;
 }
 
@@ -37,7 +37,7 @@ type Verdict = "passed" | "failed" | "behind";
 interface Passed {
   readonly name: "passed";
   readonly version: number;
-  /** `Interpreter.changedAt` at the rehearsal. */
+  /** The value of `Interpreter.changedAt` at the migration's dry run. */
   readonly changedAt: number;
 }
 
@@ -51,7 +51,7 @@ export interface RehearsalsOptions {
   /** Compares this member with its peers once more, and resolves with whether it knows of no difference. */
   agrees(): Promise<boolean>;
   readonly schema: SchemaGuard;
-  /** The migration has failed, in its rehearsal or at its activation. */
+  /** Called when the migration has failed, in its dry run or at its activation. */
   onFailure(message: string): void;
 }
 
@@ -63,7 +63,7 @@ export class Rehearsals {
   /** The ms that the last rehearsal took. */
   #cost = 0;
   #failedActivations = 0;
-  /** Brings back the state as of one {@link #position}. */
+  /** The function that brings back the state as of one {@link #position}, with that position. */
   #savepoint: { readonly position: string; readonly undo: Undo | undefined } | undefined;
 
   constructor(
@@ -87,7 +87,7 @@ export class Rehearsals {
     if (this.#savepoint?.position !== this.#position) this.#savepoint = undefined;
   }
 
-  /** Changes with the state. A resync may load another state at the index of the last change. */
+  /** A text that changes with the state, even if a resync loads another one at the same index. */
   get #position(): string {
     const { changedAt, resumedAt } = this.#context.interpreter;
     return `${changedAt} ${resumedAt}`;
@@ -193,7 +193,7 @@ export class Rehearsals {
     return "failed";
   }
 
-  /** Runs in the machine's queue before an activation, whose migration may fail on data that came after the rehearsal. */
+  /** Saves the state before an activation, whose migration may fail on data that came after its dry run. */
   async renewSavepoint(activation: Activation): Promise<void> {
     const { heartbeat, interpreter, queue, runtime, signal, store } = this.#context;
     const { versions } = interpreter;
@@ -217,7 +217,7 @@ export class Rehearsals {
   }
 }
 
-/** Any other error is a failure of this member's store, and stops it. */
+/** Returns the error if it is a MigrationError. Any other is a failure of this member's store, and is rethrown. */
 function problemOf(error: unknown): MigrationError {
   if (error instanceof MigrationError) return error;
   throw error;

@@ -27,8 +27,8 @@ interface Finding {
 }
 
 /**
- * Call this when a store has been opened or restored. Once the cluster runs bundles, bundle-guard.ts decides instead,
- * because the member can serve with the active bundle.
+ * Checks the migrations of a store that was opened or restored. Once the cluster runs bundles, bundle-guard.ts decides
+ * instead, because the member can serve with the active bundle.
  * @throws if the program's migrations are not those that have run
  */
 export function expectOwnMigrations({ migrations }: Machine, { state }: StateStore, parts: ReplicaParts): void {
@@ -54,7 +54,7 @@ export class SchemaGuard {
     return gap?.isForbidden === true ? `on member ${this.context.id}, ${gap.message}` : undefined;
   }
 
-  /** Call this regularly. The log tells which version runs, so this does nothing until the log has reached the database. */
+  /** Compares the database with the expected schema, once the log has reached it. Call this regularly. */
   async check(): Promise<void> {
     const { interpreter, queue, store } = this.context;
     if (!this.#isCheckDue) return;
@@ -112,7 +112,7 @@ export class SchemaGuard {
     return undo;
   }
 
-  /** Of the code that runs; 0 if that is another bundle than this member's own, which was checked before its activation. */
+  /** The version of the running code; 0 for another bundle than this member's own, which was checked earlier. */
   get #version(): number {
     const { interpreter, machine } = this.context;
     const { bundle = interpreter.versions.bundle ?? machine.bundle, version } = interpreter.versions.machine;
@@ -136,7 +136,7 @@ export function readColumns(store: StateStore): Promise<Columns | undefined> {
   return readDatabase(store, columnsOf);
 }
 
-/** @returns undefined for a damaged database, which commands and snapshots report */
+/** Reads from a SQLite store; undefined for a damaged database, which commands and snapshots report. */
 async function readDatabase<Result>({ durability, state }: StateStore, read: (db: SqliteDatabase) => Result) {
   const reading = durability?.isolation?.read(() => read(state as SqliteDatabase));
   return (await reading?.catch(() => undefined)) as Result | undefined;

@@ -47,9 +47,9 @@ export class Upgrades implements LeaderDuties {
   readonly #options: UpgradesOptions;
   readonly #release: MachineVersion;
   readonly #comparison: FinalComparison;
-  /** The state, with the signal of the term that has set it. The work of an earlier term may still be ending. */
+  /** The leader's state, with the signal of the term that has set it. An earlier term's work may still be ending. */
   #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
-  /** The index that the members were asked to rehearse on, in an attempt that has ended before they did. */
+  /** The index for which the members were asked for a dry run, in an attempt that ended before they had finished. */
   #slowRehearsal: number | undefined;
 
   constructor(context: ProgramContext, options: UpgradesOptions) {
@@ -76,7 +76,7 @@ export class Upgrades implements LeaderDuties {
     return this.#failedMember?.activationFailure;
   }
 
-  /** The same for callers, who may be remote. Only operators get {@link failure}, which may quote private data. */
+  /** Why this member's release is not activated, for callers: unlike {@link failure}, it quotes no private data. */
   get failureSummary(): string | undefined {
     const failed = this.#failedMember;
     return failed && (failed.migrationSummary ?? "its release is not activated, and metalraft status says why");
@@ -88,7 +88,7 @@ export class Upgrades implements LeaderDuties {
     return statuses.find((each) => each?.activationFailure !== undefined && supports(each.release, this.#release));
   }
 
-  /** The work of a leader that has caught up, before it counts as ready. */
+  /** Founds the cluster or withdraws commands, as a leader must do after catching up, before it counts as ready. */
   async prepare(signal: AbortSignal): Promise<void> {
     const { bundle, version } = this.#context.interpreter.versions;
     if (version === 0) await this.#found(signal);
@@ -98,7 +98,7 @@ export class Upgrades implements LeaderDuties {
     else await this.#withdraw(signal);
   }
 
-  /** The work for the rest of its term. */
+  /** Keeps activating what all members have, for the rest of the leader's term. */
   async pursue(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#step(signal);
@@ -148,7 +148,7 @@ export class Upgrades implements LeaderDuties {
     }
   }
 
-  /** @returns "" if nothing holds the activation up */
+  /** Says what an activation waits for; "" if nothing holds it up. */
   #describeWait(active: MachineVersion, wanted: MachineVersion): string {
     const subject = `the activation of ${nameChange(active, wanted)} waits`;
     if (this.#isBarred(wanted))
@@ -164,7 +164,7 @@ export class Upgrades implements LeaderDuties {
     return `${subject} for ${nameMembers(members)}: ${hint}`;
   }
 
-  /** A founding needs only a majority, so the members that are up decide. */
+  /** Founds the cluster with its first activation. That needs only a majority, so the members that are up decide. */
   async #found(signal: AbortSignal): Promise<void> {
     const { heartbeat, runtime } = this.#context;
     const { monitor } = this.#options;
@@ -278,7 +278,7 @@ export class Upgrades implements LeaderDuties {
   }
 }
 
-/** The newest cluster version that this member and all these have. */
+/** The newest cluster version that this member and all the members with these statuses have. */
 function commonClusterVersion(statuses: readonly (ProgramStatus | undefined)[]): number {
   const versions = statuses.map((status) => status?.release.clusterVersion ?? ClusterVersion.V0_2);
   return Math.min(NEWEST_CLUSTER_VERSION, ...versions);

@@ -2,9 +2,9 @@
 
 import type { Notices } from "../../notices.js";
 
-/** A refresh that has waited this long is late. */
+/** A live query's refresh that has waited this long is late. */
 const MAX_LAG_MS = 2000;
-/** A query is blamed only if its runs have taken this share of the wait. */
+/** A notice of late live queries names a query only if its runs have taken this share of the wait. */
 const MIN_COST_SHARE = 0.005;
 
 export class LagMonitor {
@@ -21,7 +21,7 @@ export class LagMonitor {
     this.#costs.set(name, (this.#costs.get(name) ?? 0) + ms);
   }
 
-  /** The refresh that has waited longest is about to run. */
+  /** Notes the lag of the refresh that has waited longest, just before it runs, and reports it if it is late. */
   waited(lag: number): void {
     const now = this.clock.now();
     if (lag >= MAX_LAG_MS) this.#report(lag, now);

@@ -3,12 +3,12 @@
 export const DELAY_WINDOW_MS = 60_000;
 
 export class RecentDelays {
-  /** The delays fall, and the times rise. */
+  /** The recent delays with their expiry. From first to last, the delays fall, and the times rise. */
   #samples: { readonly ms: number; readonly expiresAt: number }[] = [];
 
   constructor(private readonly clock: { now(): number }) {}
 
-  /** In ms; 0 if all have expired. */
+  /** The longest recent delay, in ms; 0 if all have expired. */
   get longest(): number {
     return this.#samples.find(({ expiresAt }) => expiresAt > this.clock.now())?.ms ?? 0;
   }

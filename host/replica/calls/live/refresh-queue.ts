@@ -15,18 +15,18 @@ import type { QueuedMachine } from "../../state/queued-machine.js";
 import { Throttle } from "../throttle.js";
 
 const SLICE_MS = 2;
-/** Behind a backlog of commands, slices are rare. So a slice may last this share of its wait in the machine's queue, up to a limit. */
+/** A time slice of live queries may last this share of its wait behind commands, because slices are then rare. */
 const BACKLOG_SHARE = 0.25;
 const MAX_SLICE_MS = 20;
-/** A user waits for a first result as for an ordinary query, and after a failover thousands do so at once. */
+/** The share of time for first results. A user waits for them, and after a failover thousands do so at once. */
 const FIRST_RESULTS_SHARE = 0.5;
-/** The most that each further watcher is charged for a result, because its tick has other work too. */
+/** The most ms that each further watcher of a result is charged, because its tick has other work too. */
 const MAX_MS_PER_WATCHER = 0.5;
 
 export type LaneName = "own" | "first" | "all";
 
 interface Lane<Item> {
-  /** With the time at which each began to wait. */
+  /** The waiting items, each with the time at which it began to wait. */
   readonly items: Map<Item, number>;
   readonly throttle: Throttle;
 }
@@ -41,7 +41,7 @@ interface Slice<Item> {
 export interface RefreshQueueOptions<Item> {
   readonly queue: Pick<QueuedMachine, "run">;
   readonly runtime: MemberRuntime;
-  /** @param lag the ms that the item has waited, if its turn has come in the lane "all" */
+  /** Runs an item's query. `lag` is the ms that the item has waited, if its turn has come in the lane "all". */
   refresh(item: Item, lag: number | undefined): MaybePromise<void>;
 }
 
@@ -53,7 +53,7 @@ export class RefreshQueue<Item> {
   #cancelTimer: (() => void) | undefined;
   /** The ms that slices have taken since the event loop last had a tick for certain. */
   #spent = 0;
-  /** The watchers that got a result in this slice. */
+  /** The number of watchers that got a result in this slice. */
   #deliveries = 0;
 
   constructor(private readonly options: RefreshQueueOptions<Item>) {
@@ -62,7 +62,7 @@ export class RefreshQueue<Item> {
     this.#order = Object.values(this.#lanes);
   }
 
-  /** An item that is in the lane already keeps its position. */
+  /** Queues an item in a lane. An item that is in the lane already keeps its position. */
   add(item: Item, lane: LaneName): void {
     const { items } = this.#lanes[lane];
     if (items.has(item)) return;
@@ -77,7 +77,7 @@ export class RefreshQueue<Item> {
     for (const { items } of this.#order) items.delete(item);
   }
 
-  /** Watchers copy a result, or write it to their sockets, after the slice. The slice's lane pays for that too. */
+  /** Charges the slice's lane for watchers, who copy a result or write it to their sockets after the slice. */
   countDeliveries(watchers: number): void {
     this.#deliveries += watchers;
   }

@@ -8,14 +8,14 @@ import { FREE_BYTES, noRoomError } from "../delivery.js";
 import type { EncodedQuery } from "../queries.js";
 import { RecentDelays } from "./recent-delays.js";
 
-/** A run of this length is slow. */
+/** A run of a live query that takes this long counts as slow. */
 const SLOW_MS = 250;
 
-/** Shared by the watchers of a subscription. */
+/** One result of a live query, which all watchers of its subscription share. */
 export interface WatchResult {
-  /** In CBOR. */
+  /** The result in CBOR. */
   readonly bytes: Uint8Array;
-  /** It differs from the result with the number before. */
+  /** The result's number in its subscription. It differs from the result with the number before. */
   readonly number: number;
 }
 
@@ -27,20 +27,20 @@ export interface Watcher {
 }
 
 export class Subscription {
-  /** watches.ts has the transitions. */
+  /** Whether the subscription's result is current, or how it waits for a new one. watches.ts has the transitions. */
   state: "stale" | "urgent" | "running" | "fresh" | "ended" = "stale";
   readonly watchers = new Set<Watcher>();
   /** The watchers that have asked for their next result. */
   readonly waiting = new Set<Watcher>();
-  /** For the result. It is set once a remote caller watches. */
+  /** The memory that is reserved for the result. It is set once a remote caller watches. */
   reservation: Reservation | undefined;
   tags: CallTags = "everything";
-  /** The version that the tags come from. */
+  /** The version of the machine whose tag function gave the subscription's tags. */
   taggedBy: Machine | undefined;
   #result: WatchResult | undefined;
   #slowRuns: RecentDelays | undefined;
 
-  /** @param callerKey undefined without a caller */
+  /** `callerKey` is undefined for a query without a caller. */
   constructor(
     readonly id: string,
     readonly query: EncodedQuery,

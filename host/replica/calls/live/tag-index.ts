@@ -4,7 +4,7 @@ import type { CallTags } from "../../../machine/tags.js";
 
 export class TagIndex<Item> {
   readonly #tagsOf = new Map<Item, CallTags>();
-  /** It has no empty sets. */
+  /** The items of each tag. It has no empty sets. */
   readonly #byTag = new Map<string, Set<Item>>();
   readonly #untagged = new Set<Item>();
 
@@ -12,7 +12,7 @@ export class TagIndex<Item> {
     return this.#tagsOf.size === 0;
   }
 
-  /** An item that is in the index already keeps its tags. */
+  /** Adds an item under its tags. An item that is in the index already keeps the tags that it has. */
   add(item: Item, tags: CallTags): void {
     if (this.#tagsOf.has(item)) return;
     this.#tagsOf.set(item, tags);
