@@ -8,13 +8,13 @@ import type { Rng } from "../kernel/rng.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 import type { StepListener } from "./steps.js";
 
-/** The disturbed runs of a task, after which the operator turns to another one. */
+/** The number of disturbed runs of a task, after which the operator turns to another one. */
 const REPEATS = 5;
 /** The most steps that are disturbed in one run of a task. */
 const MAX_AIMS = 3;
 /** The election timeouts that a slow step takes, and for which a member is cut off. */
 const SLOW_TIMEOUTS = 10;
-/** A kill comes at the step, during the disk's next calls, or during the work that the step begins. In ms, at most. */
+/** The choices for the longest delay between a step and its kill, in ms: at once, in its disk calls, or later. */
 const LAGS = [1, 1, 10, 10, 100, 1000];
 
 const DISTURBANCES = [
@@ -26,14 +26,14 @@ type Disturbance = (typeof DISTURBANCES)[number];
 interface Aim {
   readonly step: string;
   readonly disturbance: Disturbance;
-  /** The number of such steps that pass first. */
+  /** The number of steps of the aimed kind that pass unharmed first. */
   spared: number;
-  /** The member whose step was hit. */
+  /** The member whose step the aimed fault has hit. */
   victim?: LedgerHost;
 }
 
 export class Aims {
-  /** While a task is listed, how often each step has passed, and the disturbances that suit it best. */
+  /** During a task's first, undisturbed run: how often each step has passed, and the disturbances that suit it. */
   #listed: Map<string, { count: number; readonly suited: readonly Disturbance[] }> | undefined;
   #aims: Aim[] = [];
 
@@ -42,7 +42,7 @@ export class Aims {
     private readonly random: Rng,
   ) {}
 
-  /** @param run makes the same choices at each call */
+  /** Runs a task once to list its steps, and then with disturbances. `run` must make the same choices each time. */
   async repeat(run: () => Promise<void>): Promise<void> {
     const { random, world } = this;
     this.#listed = new Map();
@@ -87,7 +87,7 @@ export class Aims {
     return SLOW_TIMEOUTS * this.world.settings.capacity.electionTimeout;
   }
 
-  /** @returns the effect that the step itself must suffer */
+  /** Lists a member's step, or disturbs it if it is aimed at. Returns the effect that the step itself must suffer. */
   #hit(host: LedgerHost, name: string, suited: readonly Disturbance[]): "failure" | "delay" | undefined {
     const { world } = this;
     const step = host.isNew ? `on a new member, ${name}` : name;

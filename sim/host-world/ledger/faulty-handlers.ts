@@ -7,14 +7,14 @@ import type { ReplicaContext } from "../replicas/context.js";
 import type { Oracle } from "./oracle.js";
 import type { LedgerSettings } from "./settings.js";
 
-/** The option `stallTimeout`, in worlds with such handlers. */
+/** The option `stallTimeout`, in worlds with faulty handlers. */
 export const STALL_MS = 500;
 /** ms after which a supervisor restarts a process whose handler never finishes. */
 const SUPERVISOR_MS = 3 * STALL_MS;
 /** The name of the error that all handlers throw once their process has ended, so that it acknowledges nothing more. */
 export const PROCESS_ENDED = "ProcessEndedError";
 
-/** A number is the handler's time in ms. A handler that cannot wait blocks the process. */
+/** What a faulty handler does. A number is its time in ms. A handler that cannot wait blocks the process. */
 export type Effect = "loops" | "hangs" | "exits" | number;
 
 /** The machine on which the handlers run. */
@@ -31,13 +31,13 @@ export interface HandlerRun {
   /** The name of a command or a query, or "due." and that of a timer. */
   readonly name: string;
   readonly bundle: string | undefined;
-  /** Undefined unless it is a command. */
+  /** The command's index in the log; undefined for a query or a timer. */
   readonly index: number | undefined;
-  /** Those of METALRAFT_SKIP at the start of the process. */
+  /** The values of METALRAFT_SKIP at the start of the process. */
   readonly skipValues: readonly string[];
 }
 
-/** @returns undefined if the handler runs as usual */
+/** Decides what goes wrong in a run of a handler; undefined if the handler runs as usual. */
 export type Defect = (run: HandlerRun) => Effect | undefined;
 
 export interface DefectContext extends ReplicaContext {
@@ -113,7 +113,7 @@ export class FaultyHandlers implements Watchdog {
     });
   }
 
-  /** To its peers, a process that is blocked for good is like one that has ended. */
+  /** Simulates a handler that blocks or ends the process. To its peers, one that is blocked for good has ended. */
   #block(effect: Effect): void {
     const { host, world } = this;
     const { index, seed, text } = this.#shown;

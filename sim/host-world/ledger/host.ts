@@ -37,7 +37,7 @@ const MICROSECONDS = 1000;
 /** The time that a process takes to start. */
 const RESTART_MS = 200;
 const MAX_PENDING = 60;
-/** The clocks of members differ by multiples of this, in ms, which is within their tolerance. */
+/** The clocks of members differ by multiples of this many ms, which is within their tolerance. */
 const SKEW_MS = 150;
 
 /** Says what has yet to happen when faults have stopped; undefined if nothing. */
@@ -51,15 +51,15 @@ export interface LedgerContext extends DefectContext, DialContext {
   readonly goals: Set<Goal>;
   /** The settings that are the same in all releases. `storeMs` is the time of each call of a durable ledger's disk. */
   readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs"> & { readonly storeMs: number };
-  /** Set in a world of SQLite. */
+  /** The SQLite driver. It is set only in a world whose ledger is in SQLite. */
   readonly driver: SqliteDriver | undefined;
   /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
   readonly activeCode: LedgerCode;
   readonly operator: {
     readonly fatalCommands: { infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine };
-    /** @returns false if no member can come or go at present */
+    /** Starts a change of the members. Returns false if no member can come or go at present. */
     changeMembers(change: string, host: LedgerHost): boolean;
-    /** @returns a function that tells whether the members have stayed the same since this call */
+    /** Returns a function that tells whether the members have stayed the same since this call. */
     watchMembers(): () => boolean;
   };
   /** The oracle of the present cluster. */
@@ -68,7 +68,7 @@ export interface LedgerContext extends DefectContext, DialContext {
   code: LedgerCode;
   addHost(): LedgerHost;
   leaderId(): number | undefined;
-  /** A number that is not in the ledger. */
+  /** A new number to append, which is not in the ledger yet. */
   nextItem(): number;
   /** Ends the run at a limit whose remedy needs tools that the operator of this world lacks. */
   endAt(limit: Limit): void;
@@ -80,77 +80,74 @@ export class LedgerHost extends ReplicaHost {
   declare protected readonly world: LedgerContext;
   address = addressOf(this.id);
   override skew = (this.id % 3) * SKEW_MS;
-  /** The option `members`; undefined with `join`. */
+  /** The member's option `members`; undefined if it starts with `join`. */
   listed: readonly Member[] | undefined;
-  /** The option `replaces`. */
+  /** The member's option `replaces`: the id of the member whose place it takes. */
   replaces: number | undefined;
-  /** Whether it is a founder, or a start with `join` has succeeded. */
+  /** Whether the member is an initial one, or a start with `join` has succeeded. */
   hasJoined = false;
-  /** Whether it has joined, or is joining, and still runs its first process. */
+  /** Whether the member has joined, or is joining, and still runs its first process. */
   isNew = false;
-  /** Set for a member of an earlier cluster. */
+  /** The oracle of the member's own cluster, if that is an earlier one. */
   formerOracle: Oracle | undefined;
   /** The option `restore`. It stays, as it would in a program. */
   backup: BackupContents | undefined;
   /** A command of the operator. It runs before the program, under the same faults, until it has succeeded. */
   tool: ((process: Incarnation) => Promise<void>) | undefined;
-  /** It has lost its volume, and must stay out. */
+  /** Whether the member has lost its volume, and must stay out of the cluster. */
   isEmptied = false;
-  /** Its store may have entries that a recovery has dropped. */
+  /** Whether the member's store may have entries that a recovery has dropped. */
   mayBeAhead = false;
-  /** The program for its next start, and that of its latest process. */
+  /** The program for the member's next start. */
   code: LedgerCode = { version: 1 };
   running = this.code;
-  /**
-   * Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands
-   * to replay.
-   */
+  /** Set while the member's code is edited: the index that it had applied, and whether it may replay commands. */
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
-  /** They stay, so that a replay of the old log would bring the old state back. */
+  /** The spans in which this member computes other states. They stay, so a replay would bring the old state back. */
   readonly drifts: Drift[] = [];
-  /** Its state, and the index at which its latest process found a durable store. */
+  /** The member's latest state, as the oracle sees it. */
   view: View | undefined;
   storedAt = 0;
-  /** The last index at which any member had run a command when its latest process began. */
+  /** The last index at which any member had run a command when this member's latest process began. */
   startedAfter = 0;
-  /** The errors with which its processes have stopped, and the kinds of their notices. */
+  /** The errors with which the member's processes have stopped, and the kinds of their notices. */
   readonly told: string[] = [];
-  /** The values of METALRAFT_SKIP for its next start. */
+  /** The values of METALRAFT_SKIP for the member's next start. */
   skipValues: readonly string[] = [];
-  /** The handlers of its latest process; undefined in a world without faulty handlers. */
+  /** The handlers of the member's latest process; undefined in a world without faulty handlers. */
   handlers: FaultyHandlers | undefined;
-  /** The bundles with which it has been started, by digest; undefined for those that it has deleted. */
+  /** The bundles with which the member has been started, by digest; undefined for those that it has deleted. */
   readonly kept = new Map<string, LedgerCode | undefined>();
   /** No process starts before this time, in ms. */
   #downUntil = 0;
-  /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
+  /** The index of the command that an edit changes. Its record has survived, so a replay must notice. */
   #editedIndex = 0;
   #file: LedgerFile = { ...emptyLedger(0), index: 0 };
   #parts: Pick<ReplicaParts, "bundles" | "schemas"> = {};
   #machine: Machine | undefined;
-  /** The release that its last error has asked for. */
+  /** The release that the member's last error has asked for. */
   #askedFor: LedgerCode | undefined;
 
   get oracle(): Oracle {
     return this.formerOracle ?? this.world.oracle;
   }
 
-  /** The end of its process's latest pause, in ms. */
+  /** The end of the latest pause of the member's process, in ms. */
   get resumesAt(): number {
     return Math.ceil((this.incarnation?.pausedUntil ?? 0) / MICROSECONDS);
   }
 
-  /** A short pause does not end a longer one, for which events are already waiting. */
+  /** Suspends the process. A short pause does not end a longer one, for which events are already waiting. */
   override pause(until: number): void {
     super.pause(Math.max(until, this.incarnation?.pausedUntil ?? 0));
   }
 
-  /** Sets a timer in its process. */
+  /** Sets a timer in the member's present process. */
   after(ms: number, task: () => void): void {
     this.incarnation?.after(ms, task);
   }
 
-  /** Never resolves if its process ends first. */
+  /** Waits in the member's present process. It never resolves if that process ends first. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.after(ms, resolve));
   }
@@ -352,7 +349,7 @@ export class LedgerHost extends ReplicaHost {
     return this.#followJoinersError(message) || super.isExpected(error);
   }
 
-  /** A member may join just after the entry that activates another release. Its error asks for that release. */
+  /** Gives a member that joined during a roll-out the release that its error asks for. Returns whether it did. */
   #followJoinersError(message: string): boolean {
     const isAsked = (code: LedgerCode) => {
       const digest = digestOf(code);

@@ -22,9 +22,9 @@ import { findSqliteDriver } from "./sqlite-ledger.js";
 import { Standings } from "./standings.js";
 import type { DiallingTransport } from "./transport.js";
 
-/** The ms between two attempts of the last calls. */
+/** The ms between two attempts of the final calls at the end of a run. */
 const RETRY_MS = 500;
-/** The lines of the story that a failure prints. */
+/** The number of last lines of the run's log that a failure prints. */
 const STORY_LINES = 60;
 
 export class LedgerWorld extends ReplicaWorld implements LedgerContext {
@@ -107,7 +107,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     if (replicas.hasCarelessCaller === true) this.spawn(new CarelessCaller(this, this.fork()).run(isServing));
   }
 
-  /** In the end, every member takes a command and has everything that was acknowledged, and all goals are reached. */
+  /** Ends the run: every member must take a command and have all that was acknowledged, and all goals must be met. */
   override async finish(): Promise<number | undefined> {
     const recovery = await super.finish(() => this.operator.pending);
     if (recovery === undefined) return undefined;

@@ -9,7 +9,7 @@ import type { InputSchema } from "../../../host/machine/schema.js";
 
 /** The error of the timer's command `mark` if it runs before its time, or after it was cancelled. */
 export const NOT_DUE = "the timer is not due";
-/** The command and the query of the careless caller. */
+/** The name of the command and of the query that the careless caller uses. */
 export const REFUSE = "refuse";
 const ANY_CALLER: InputSchema = { "~standard": { version: 1, vendor: "ledger", validate: (value) => ({ value }) } };
 /** The ms for which the outbox's command `failed` postpones an item. */
@@ -23,17 +23,17 @@ export interface Ledger {
   shape: number;
   /** The sum of the indexes at which a {@link Drift} was in effect. Clients never see it. */
   drift: number;
-  /** The time at which `mark` is due; 0 if it is not. */
+  /** The time at which the timer's command `mark` is due; 0 if it is not. */
   dueAt: number;
   /** The outbox's items, each with the time from which it is due. */
   mail: { readonly id: number; readonly at: number }[];
 }
 
-/** Between these indexes, a member computes another state than the others. */
+/** A span of indexes in which a member computes another state than the others. */
 export interface Drift {
   readonly first: number;
   readonly last: number;
-  /** Whether its results also have another type. They keep their text, so only the members see the difference. */
+  /** Whether the member's results also have another type. Their text stays, so only members see the difference. */
   readonly changesOutcomes: boolean;
 }
 
@@ -46,7 +46,7 @@ export interface LedgerFile extends Ledger {
 export interface MigrationRun {
   readonly member: number;
   readonly items: readonly number[];
-  /** False for a rehearsal. */
+  /** Whether the migration runs at its activation; false for a dry run. */
   readonly isActivation: boolean;
   /** The number of rehearsals that this process has begun. */
   readonly rehearsals: number;
@@ -55,14 +55,14 @@ export interface MigrationRun {
 /** One release of the ledger's program. */
 export interface LedgerCode {
   readonly version: number;
-  /** Decides how many ms a run of its migration takes, and whether it throws after it has changed the state. */
+  /** Decides how many ms a run of the migration takes, and whether it throws after it has changed the state. */
   readonly migration?: ((run: MigrationRun) => { readonly ms: number; readonly fails: boolean }) | undefined;
   readonly lacksPrevious?: boolean;
-  /** Set if its `previous` is not the code that was deployed. */
+  /** Set if the release's `previous` is not the code that was deployed. */
   readonly previousDrift?: Drift | undefined;
-  /** Whether it has the command `added`, which does what `append` does. */
+  /** Whether the release has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
-  /** Set for a bundle. Each length that it returns has this many leading zeros. */
+  /** Set for a bundle: the number of leading zeros in each length that its commands return. */
   readonly style?: number | undefined;
   /** Set for a bundle with a faulty handler or migration, and tells that bundle from all others. */
   readonly defect?: number | undefined;
@@ -73,7 +73,7 @@ export interface LedgerProgram extends LedgerCode {
   /** The longest time until the timer is due, in ms. Without it, the ledger has neither a timer nor an outbox. */
   readonly timerMs: number | undefined;
   readonly hasDigest: boolean;
-  /** Whether it declares `caller`, and has {@link REFUSE}. */
+  /** Whether the machine declares `caller`, and has {@link REFUSE}. */
   readonly hasCallers: boolean;
   readonly drifts: readonly Drift[];
   /** Whether the command at an index has another result than with other releases. */
@@ -93,14 +93,14 @@ export function digestOf({ defect, hasAdded, style, version }: LedgerCode): stri
   return defect?.toString(16).padStart(16, "0") ?? `v${version}s${style}${hasAdded ? "a" : ""}.`;
 }
 
-/** Copies its input into an error, as applications do. */
+/** A handler that throws, and copies its input into the error, as applications do. */
 function refuse(_: Ledger, input: { reason?: string; coupon?: string }, { caller = null }: QueryContext): never {
   throw Object.assign(new Error(input.reason ?? "no such coupon"), { code: input.coupon?.toUpperCase() }, input, {
     by: caller,
   });
 }
 
-/** The commands, the queries and the timer. */
+/** The ledger's commands, queries and timer for one release. */
 export function handlersOf(program: LedgerProgram) {
   const { drifts, hasAdded, hasCallers, isEdited, style, timerMs } = program;
   const push = (ledger: Ledger, item: number, index: number) => {
@@ -139,7 +139,7 @@ export function handlersOf(program: LedgerProgram) {
   };
 }
 
-/** The even or the odd items, or without a parity all of them. */
+/** The even items (parity 0), the odd ones (1), or all of them if the parity is undefined. */
 export function withParity(items: readonly number[], parity: number | undefined): number[] {
   return items.filter((item) => parity === undefined || Math.abs(item) % 2 === parity);
 }
@@ -164,10 +164,7 @@ export function baseOf(program: LedgerProgram, define: (program: LedgerProgram) 
   };
 }
 
-/**
- * Members send hashes of their commands' source texts. A bundler changes those texts, and would change the digest of a
- * run with them.
- */
+/** Hides the commands' source texts. Members send hashes of those, so a bundler would change a run's digest. */
 export function withoutSources<Commands extends object>(commands: Commands): Commands {
   return Object.fromEntries(Object.entries(commands).map(([name, handler]) => [name, handler.bind(null)])) as Commands;
 }

@@ -20,7 +20,7 @@ import { split } from "./tasks/splits.js";
 import { slowDown, stallLeaders } from "./tasks/stalls.js";
 import { Task } from "./tasks/task.js";
 
-/** "aims" is the subject of every task that is repeated with disturbances. */
+/** What tasks work on. Two with a common subject never overlap. Each task that is disturbed on purpose has "aims". */
 const SUBJECTS = ["program", "state", "handlers", "clock", "members", "addresses", "aims"] as const;
 type Subject = (typeof SUBJECTS)[number];
 
@@ -28,7 +28,7 @@ export class LedgerOperator extends ReplicaOperator {
   readonly fatalCommands = new FatalCommands();
   readonly #members = new Members();
   readonly #tasks = new Map<Task, readonly Subject[]>();
-  /** Whether the present cluster has been settled once. */
+  /** Whether all members of the present cluster have been ready, and have known each other, at least once. */
   #isFounded = false;
 
   constructor(
@@ -52,7 +52,7 @@ export class LedgerOperator extends ReplicaOperator {
     return this.#members.watch();
   }
 
-  /** At times, all members restart first. A new member then needs a copy of the state. */
+  /** Changes the members. At times, all of them restart first, so that a new member needs a copy of the state. */
   override replaceAny(): void {
     if (this.#isTaken("addresses")) return;
     this.#run("a change of the members", ["members"], async (task) => {
@@ -131,7 +131,7 @@ export class LedgerOperator extends ReplicaOperator {
     return [...this.#tasks.values()].some((subjects) => subjects.includes(subject));
   }
 
-  /** A task that changes addresses needs a settled cluster. The others begin at once, whatever goes on. */
+  /** Starts a task with these subjects. One that changes addresses needs a settled cluster; others begin at once. */
   #run(name: string, own: readonly Subject[], work: (task: Task) => Promise<void>): void {
     const { aims, random, settings } = this.world;
     const isAimed = settings.replicas.isAimed === true && !this.#isTaken("aims");
@@ -157,7 +157,7 @@ export class LedgerOperator extends ReplicaOperator {
     world.spawn(work(task).then(() => this.#tasks.delete(task)));
   }
 
-  /** All members are ready, and know the cluster's identity and each other's addresses and storage ids. */
+  /** Waits until all members are ready, and know the cluster's identity and each other's addresses and storage ids. */
   async #settled(task: Task): Promise<void> {
     const { world } = this;
     const isSettled = ({ up }: LedgerHost) => {

@@ -16,7 +16,7 @@ import type { AppliedCommand } from "../../../host/replica/state/interpreter.js"
 import type { World } from "../kernel/world.js";
 import { type Ledger, NOT_DUE, withParity } from "./machine.js";
 
-/** A run is much shorter. */
+/** The furthest that the log's time may move from its start. A run is much shorter. */
 const DAY_MS = 86_400_000;
 /** The notices which say that members differ. */
 const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
@@ -61,7 +61,7 @@ interface Command {
   readonly isSkipped: boolean;
   /** The item of a client's command. */
   readonly item: number | undefined;
-  /** The active version on each member that has run it. */
+  /** The active version on each member that has run the command. */
   readonly versions: Map<OracleMember, number>;
 }
 
@@ -70,18 +70,18 @@ export class Oracle {
   readonly promised = new Map<number, number>();
   /** The items of the entries that a recovery has dropped. Only another entry may bring one back. */
   readonly dropped = new Set<number>();
-  /** The kinds of the notices since the operator has last cleared this, and "resync" if any message has advised one. */
+  /** The kinds of the notices since the operator last cleared this set, and "resync" if a message has advised one. */
   readonly told = new Set<string>();
-  /** After a dropped entry, the commands up to this index meet another state than that in which they were due. */
+  /** The index up to which, after a dropped entry, commands meet another state than the one they were due in. */
   rewrittenUpTo = 0;
   /** The highest index at which a member has run a command. */
   lastIndex = 0;
   #state: "equal" | "drifting" | "exposed" | "disputed" = "equal";
-  /** It rises when a dispute begins or ends. A call that spans this moment proves nothing. */
+  /** Rises when a dispute between members begins or ends. A call that spans such a moment proves nothing. */
   #era = 0;
   /** The greatest length of the ledger that a caller has seen. */
   #length = 0;
-  /** Members have differed up to these indexes: in their drift, and in everything. */
+  /** The index up to which members may have differed in `Ledger.drift`. */
   #driftedUpTo = 0;
   #disputedUpTo = 0;
   #drift: number | undefined;
@@ -89,13 +89,13 @@ export class Oracle {
   readonly #commands = new Map<number, Command>();
   /** By item, the result of its command. */
   readonly #results = new Map<number, number>();
-  /** The replica and number of each item's call, and the number of each replica's last call that has run. */
+  /** By item, the replica that was called for it, and the number of that call. */
   readonly #submissions = new Map<number, { readonly source: object; readonly number: number }>();
   readonly #latest = new Map<object, number>();
   /** The items whose commands have failed definitely. */
   readonly #denied = new Set<number>();
 
-  /** @param inherited the items that the cluster must begin with */
+  /** `inherited` has the items that the cluster must begin with. */
   constructor(
     private readonly world: Pick<World, "probe" | "violate">,
     inherited: Iterable<number> = [],
@@ -112,7 +112,7 @@ export class Oracle {
     return ["resync", ...ALARMS].some((kind) => this.told.has(kind));
   }
 
-  /** A task gives the members a cause to differ. */
+  /** Allows the members to differ, because a task gives them a cause. */
   allow(state: "drifting" | "exposed"): void {
     invariant(this.#state === "equal", "one task at a time lets members differ");
     this.#state = state;
@@ -120,7 +120,7 @@ export class Oracle {
   }
 
   /**
-   * The members agree again.
+   * Notes that the members agree again.
    * @param view their state; undefined if they have not differed after all
    * @param mayDrop whether the operator has given up the acknowledged commands that the state lacks
    */
@@ -163,7 +163,7 @@ export class Oracle {
   }
 
   /**
-   * Every member and every replay must have the same command, outcome, state and version at an index.
+   * Checks that every member and every replay has the same command, outcome, state and version at an index.
    * @param version the member's active version
    */
   applied(member: OracleMember, command: AppliedCommand, view: View, version: number): void {
@@ -221,7 +221,7 @@ export class Oracle {
   }
 
   /**
-   * Call this before a command or a query.
+   * Notes what a caller knows before a command or a query.
    * @param local set for a local query, which must have only the items that its own member has acknowledged
    */
   begin(local?: readonly number[]): Call {
@@ -233,12 +233,12 @@ export class Oracle {
     return era === this.#era && this.#state !== "disputed";
   }
 
-  /** The commands of one replica take effect in the order of their calls. */
+  /** Notes the order of a replica's calls, in which their commands must take effect. */
   submitted(source: object, item: number): void {
     this.#submissions.set(item, { source, number: this.#submissions.size });
   }
 
-  /** The command with this item has returned. */
+  /** Checks the result of a command that has returned, and notes that its item must stay in the ledger. */
   acknowledged(call: Call, member: number, item: number, result: unknown): void {
     if (call.era === this.#era || this.#state === "disputed") this.promised.set(item, member);
     if (!this.counts(call)) return;
@@ -248,14 +248,14 @@ export class Oracle {
     this.#saw(member, Number(result), call.length + 1);
   }
 
-  /** The command with this item has failed, and its caller was told that it has no effect. */
+  /** Notes that a caller was told that this item's command has no effect, and checks that it had none. */
   denied(call: Call, item: number): void {
     if (call.era === this.#era || this.#state === "disputed") this.#denied.add(item);
     if (this.counts(call) && this.#results.has(item))
       this.world.violate("definite errors", `item ${item} has taken effect, and its command fails definitely`);
   }
 
-  /** The query `items` has returned, for all items or for those of one parity. */
+  /** Checks a result of the query `items`, for all items or for those of one parity. */
   read(call: Call, member: number, items: readonly number[], parity?: number): void {
     if (!this.counts(call)) return;
     const present = new Set(items);

@@ -6,7 +6,7 @@ import { type HostFault, parseHostFaults } from "../kernel/faults.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 export interface ReplicaScenario {
-  /** Whether the ledger has a store of its own, and whether that is SQLite. */
+  /** Whether the ledger has a store of its own. */
   readonly isDurable: boolean;
   readonly isSqlite?: boolean;
   /** Whether each task is repeated with a disturbance at one of its steps (aims.ts). */
@@ -15,9 +15,9 @@ export interface ReplicaScenario {
   readonly isApplication?: boolean;
   /** The memory for idempotency keys. */
   readonly keyBytes?: number;
-  /** See clients/careless-caller.ts. */
+  /** Whether a caller sends inputs that end up in errors. See clients/careless-caller.ts. */
   readonly hasCarelessCaller?: boolean;
-  /** Whether its deployments are bundles: from the founding on, or from the first deployment. */
+  /** Set if the deployments are bundles: from the cluster's founding on, or from the first deployment. */
   readonly bundles?: "founded" | "adopted" | undefined;
 }
 
@@ -37,13 +37,13 @@ const WRITE_FAULTS = [
 ];
 /** The faults that may prevent the snapshot of a clean stop. */
 export const SNAPSHOT_FAULTS = ["eio", "emfile", "enospc", "fsync-fail", "slow", "pause"] as const;
-/** Each of these faults is in about half of the runs that are not aimed. */
+/** The faults that a run may have. Each is in about half of the runs that are not aimed. */
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition"] as const),
   ...(["snapshot", "transfer", "membership", "log-loss", "move"] as const),
 ];
-/** By task, one in how many of those runs has it. */
+/** For each of the operator's tasks: one in this many runs that are not aimed has it. */
 const TASKS = {
   deploy: 2,
   "bad-release": 2,
@@ -55,21 +55,21 @@ const TASKS = {
   clock: 3,
   "mix-up": 6,
 };
-/** One seed in ten has no task. Many calls meet frequent elections, and messages that come late. */
+/** The settings of one seed in ten, which has no task: many calls meet frequent elections and late messages. */
 const BUSY = {
   faults: parseHostFaults("delay:10,duplicate:10,drop:5,transfer:5,partition,pause"),
   thinking: 20,
   chaos: 200,
 };
-/** The aimed runs take these tasks in turn. */
+/** The tasks that the runs with aimed faults take in turn. */
 const AIMED: readonly HostFault[] = [
   ...(["migration", "membership", "split", "bad-release", "migration", "deploy"] as const),
   ...(["migration", "membership", "split", "bad-release", "skip", "deploy", "disaster"] as const),
 ];
-/** The world draws from the seed itself; this makes another sequence of numbers. */
+/** Mixed into the seed, so that the settings get other random numbers than the world itself. */
 const SALT = 0x1ed6e745;
 
-/** Even seeds aim their faults at the steps of one task. Odd seeds have random faults, and tasks that overlap. */
+/** Draws a run's settings. Even seeds aim faults at one task's steps. Odd ones have random faults, and many tasks. */
 export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity"> & { readonly steps: number } {
   const random = new Random(new Random(seed).next() ^ SALT);
   const task = seed % 2 === 0 ? AIMED[(seed / 2) % AIMED.length] : undefined;
@@ -112,7 +112,7 @@ function drawFaults(random: Random): Map<HostFault, number> {
   return faults;
 }
 
-/** With "lost", an aimed kill may be a power failure. */
+/** Draws the faults of a run that aims at one task. With "lost", an aimed kill may be a power failure. */
 function drawAimedFaults(random: Random, task: HostFault): Map<HostFault, number> {
   const others = (["lost", "drop", "duplicate", "transfer"] as const).filter(() => random.oneIn(4));
   const faults = new Map<HostFault, number>(others.map((fault) => [fault, 1]));

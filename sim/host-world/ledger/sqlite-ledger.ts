@@ -19,11 +19,12 @@ const TABLES = `CREATE TABLE items (item INTEGER NOT NULL); CREATE TABLE ledger 
 const READ = `SELECT json_set(rest, '$.shape', shape, '$.items',
   json((SELECT json_group_array(item) FROM (SELECT item FROM items ORDER BY rowid)))) AS text FROM ledger`;
 
-/** By version, because reading a schema takes a database of its own. */
+/** A cache of the expected schemas by version, because reading a schema takes a database of its own. */
 const schemas = new Map<string, Promise<ExpectedSchemas>>();
 
 /**
- * The driver of this Node, or else better-sqlite3 from the working directory. A clone has it in build/runtimes/.
+ * Finds the SQLite driver of this Node, or else better-sqlite3 from the working directory. A clone has it in
+ * build/runtimes/.
  * @returns undefined if there is none
  */
 export function findSqliteDriver(): SqliteDriver | undefined {

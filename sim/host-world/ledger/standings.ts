@@ -9,7 +9,7 @@ import { STALL_MS } from "./faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 const HANDS_OVER: readonly StandingName[] = ["wrong", "copying", "stalled", "behind"];
-/** The leader's own work may cause these, so their hand-overs are limited. */
+/** The standings that the leader's own work may cause, so that hand-overs because of them are limited. */
 const MAY_TRAVEL: readonly StandingName[] = ["stalled", "behind"];
 const SENDS_NO_STATE: readonly StandingName[] = ["wrong", "copying", "stalled"];
 /** ms within which a leader hands over, while nothing is in its way. */
@@ -18,27 +18,27 @@ const HAND_OVER_MS = 2500;
 /** The time for which a replica keeps one standing. */
 interface Period {
   readonly name: StandingName;
-  /** Since when, in ms, it has been the leader although it could hand over. */
+  /** Since when, in ms, the replica has been the leader although it could hand over. */
   clingsSince?: number | undefined;
 }
 
-/** A leader that may append no commands stops the whole cluster, so nothing excuses it from a hand-over. */
+/** Whether a leader with this standing may append commands. If not, nothing excuses it from a hand-over. */
 function mayAppend({ handlers }: LedgerHost, name: StandingName): boolean {
   return name === "stalled" ? handlers?.waiting?.isCommand !== true : name !== "wrong" && name !== "copying";
 }
 
 export class Standings {
   readonly #periods = new WeakMap<RunningReplica, Period>();
-  /** By the term that it begins, the leader that has made a limited hand-over. */
+  /** The leaders that have handed over because they were stalled or behind, by the term that this began. */
   readonly #handOvers = new Map<number, RunningReplica>();
-  /** Those that have led such a term. A run is shorter than their ten minutes. */
+  /** The replicas that got the lead by a limited hand-over. They may keep it for ten minutes, which outlasts a run. */
   readonly #successors = new WeakSet<RunningReplica>();
   /** Since when, in ms, a leader has been in touch with a member whose status tells it to keep the lead. */
   readonly #warnedSince = new WeakMap<RunningReplica, number>();
 
   constructor(private readonly world: LedgerContext) {}
 
-  /** Call this in each millisecond that has an event. */
+  /** Checks the standing of each member. Call this in each millisecond that has an event. */
   check(): void {
     for (const host of this.world.hosts)
       if (host.state === "member" && host.up !== undefined) this.#check(host, host.up);
@@ -99,7 +99,7 @@ export class Standings {
       this.#violate(host, name, "stays the leader beside a sound voter");
   }
 
-  /** @returns whether the replica has a reason to keep the lead although it is stalled or behind */
+  /** Tracks and returns whether the replica has a reason to keep the lead although it is stalled or behind. */
   #trackHold(replica: RunningReplica, isInTouch: boolean): boolean {
     const predecessor = replica.isLeader ? this.#handOvers.get(replica.node.term) : undefined;
     if (predecessor !== undefined) this.#successors.add(replica);
@@ -120,7 +120,7 @@ export class Standings {
     return network.isWhole && !node.status.changePending && members.every(isWell) && members.some(isSound);
   }
 
-  /** Few members ever need a state at such a moment, so a peer asks for it. */
+  /** Has a peer ask a member for its state, which its standing must refuse. Few members would ask at such a moment. */
   async #askForState(host: LedgerHost, replica: RunningReplica, period: Period): Promise<void> {
     const { world } = this;
     const peer = world.members.find((each) => each !== host && each.up !== undefined)?.up;

@@ -21,32 +21,32 @@ const ENTRIES = new Map<number, string>([
   [EntryKind.REGISTER, "the entry of a timer's session"],
 ]);
 
-/** The facts that many tasks write. Each group is one kind of step, which leaves more aims for the rarer kinds. */
+/** The facts of a member's record that many tasks write. Each group counts as one step, to favour rarer steps. */
 const ROUTINE_FACTS = {
   "the roster": ["storages", "hasLog", "identity", "advertised", "minLeaderIndex", "formerMembers", undefined],
   "the program": ["program", "activation", "versionEntries", "bundles"],
 };
 
-/** Is told of each step of one member, and may disturb it (aims.ts). */
+/** A listener that is told of each step of one member, and may disturb it (aims.ts). */
 export interface StepListener {
-  /** A step that cannot wait or throw. Its member is suspended or cut off instead. */
+  /** Reports a step that cannot wait or throw. To disturb it, its member is suspended or cut off. */
   mark(step: string): void;
   /**
-   * A step of a disk or a store.
+   * Reports a step of a disk or a store, which may be delayed or failed.
    * @param staysSlow whether a delay also applies to the member's further attempts
    * @returns undefined if the step goes ahead at once
    */
   pass(step: string, staysSlow?: boolean): Promise<void> | undefined;
 }
 
-/** The steps of one process. */
+/** Reports the steps of one process at which faults can be aimed. */
 export class Steps implements ProcessWatcher {
   /** For each write of the record that has yet to begin, the first fact that it changes. */
   readonly #changed: (string | undefined)[] = [];
 
   constructor(private readonly listener: StepListener) {}
 
-  /** The sync of a new record or snapshot is a step. */
+  /** Reports each sync of a new record or snapshot as a step. */
   watchDisk(disk: FileSystem): void {
     const open = disk.open.bind(disk);
     disk.open = (path, mode) => {

@@ -62,7 +62,7 @@ export class DiallingTransport implements Transport {
     return this.incarnation.alive && this.#events !== undefined;
   }
 
-  /** @returns why there is no connection */
+  /** Connects to a peer, and compares identities. Returns the reason if there is no connection. */
   #connect(peer: NodeId): string | undefined {
     const candidates = [this.#connections.get(peer), this.world.listeners.get(this.#addresses.get(peer) ?? "")];
     const other = candidates.find((each) => each?.isOpen);

@@ -11,7 +11,7 @@ import type { World, WorldSettings } from "../kernel/world.js";
 import type { RealWork } from "./real-work.js";
 
 export interface ReplicaWorldSettings extends WorldSettings {
-  /** Members at the beginning. */
+  /** The number of members at the beginning. */
   readonly members: number;
   readonly capacity: Capacity;
   /** Applied entries after which a member takes a snapshot; 0: only when the operator asks. */
@@ -25,7 +25,7 @@ export interface MemberProcess {
   /** Whether an earlier process ran on this member. */
   readonly isRestart: boolean;
   readonly isUpgraded: boolean;
-  /** False once it has crashed. Its code may run on for a moment, without any effect. */
+  /** Whether the process still runs. After a crash, its code may run on for a moment, without any effect. */
   isAlive(): boolean;
 }
 
@@ -41,7 +41,7 @@ export interface Program {
   readonly machine: Machine;
   readonly observer: StateObserver;
   readonly watcher?: ProcessWatcher;
-  /** The replica takes calls. Code that waits on `runtime` pauses and dies with the process. */
+  /** Called when the replica takes calls. Code that waits on `runtime` pauses and dies with the process. */
   started?(replica: RunningReplica, runtime: MemberRuntime): void;
 }
 
@@ -50,18 +50,21 @@ export type ProgramFactory = (process: MemberProcess) => Program;
 /** A member's machine, as the workload and the operator see it. */
 export interface MemberHost {
   readonly id: number;
-  /** `leaving`: the operator is removing it. `retired`: it is gone. `former`: it runs in an earlier cluster. */
+  /**
+   * The host's state. `leaving`: the operator is removing it. `retired`: it is gone. `former`: it runs in an earlier
+   * cluster.
+   */
   state: "member" | "leaving" | "retired" | "former";
   /** The replica, while it takes calls. */
   readonly up: RunningReplica | undefined;
-  /** Its disk is beyond repair, so another member must replace it. */
+  /** Whether the member's disk is beyond repair, so that another member must replace it. */
   readonly isLost: boolean;
-  /** The error of its time of day, in ms. */
+  /** The error of the member's time of day, in ms. */
   skew: number;
-  /** Resolves when its present process ends. */
+  /** Resolves when the member's present process ends. */
   readonly ended: Promise<void>;
   boot(): void;
-  /** Restarts it with the new program. */
+  /** Restarts the member with the new program. */
   upgrade(): void;
   retire(): void;
 }
@@ -81,6 +84,6 @@ export interface ReplicaContext extends Kernel {
   mayDamage(host: { readonly id: number }): boolean;
   /** Creates a host that joins the cluster. */
   addHost(): MemberHost;
-  /** A host's disk is beyond repair. */
+  /** Reports that a host's disk is beyond repair, so that the operator replaces it. */
   lose(host: MemberHost): void;
 }

@@ -50,12 +50,12 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
   isLost = false;
   isUpgraded = false;
   skew = 0;
-  /** Not forked from the world's: chaos must draw the same numbers whichever hosts a shrunk run has. */
+  /** The host's randomness. It is not forked from the world's, whose draws must not depend on a shrunk run's hosts. */
   readonly #random: Rng;
   #process: Process | undefined;
-  /** A repair may replace the damaged file, and the process still fail for it. */
+  /** Whether the disk was damaged at the process's start. A repair may replace the file, and the process still fail. */
   #wasDamaged = false;
-  /** A process has replaced a damaged record. With an empty log it draws a new storage id, which may stop only a later process. */
+  /** Whether a process has replaced a damaged record. The new storage id that follows may stop only a later one. */
   #hasLostRecord = false;
 
   constructor(world: ReplicaContext, id: number) {
@@ -119,7 +119,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     return this.#process?.incarnation;
   }
 
-  /** Everything that the disk holds becomes durable, too. */
+  /** Stops this host's faults, and makes everything on its disk durable. */
   override spare(): void {
     super.spare();
     this.volume.settle();
@@ -258,7 +258,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     return this.#random.below(RESTART_TIME);
   }
 
-  /** A process may fail for a fault of its disk, and while it joins or leaves. It may fail for nothing else. */
+  /** Checks a process's failure. It may fail only for a fault of its disk, or while it joins or leaves. */
   #failed(process: Process, error: unknown, what: string): void {
     if (!process.incarnation.alive) return;
     const isJoining = process.replica !== undefined && !process.isUp && this.id > this.world.settings.members;

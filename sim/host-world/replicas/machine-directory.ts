@@ -18,7 +18,7 @@ export class MachineDirectory {
   #crashed: Image | undefined;
   #durable: Image = new Map();
 
-  /** Prepares it for a process. The path is the same for all processes of a member. */
+  /** Prepares the directory for a process, and returns its path, which is the same for all processes of a member. */
   open(): string {
     this.#path ??= mkdtempSync(join(tmpdir(), "metalraft-machine-"));
     if (this.#crashed !== undefined) write(this.#path, this.#crashed);
@@ -27,7 +27,7 @@ export class MachineDirectory {
     return this.#path;
   }
 
-  /** No power failure takes back what is there now. */
+  /** Marks the present files as durable, so that no power failure takes them back. */
   markDurable(): void {
     if (this.#path !== undefined) this.#durable = read(this.#path);
   }
@@ -37,7 +37,7 @@ export class MachineDirectory {
     this.#crashed = losesUnsynced ? this.#durable : (this.#crashed ?? read(this.#path));
   }
 
-  /** The next process finds no files. */
+  /** Empties the directory for the next process. */
   empty(): void {
     this.#durable = new Map();
     this.#crashed = this.#durable;

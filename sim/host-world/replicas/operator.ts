@@ -4,7 +4,7 @@ import { StoppedError } from "../../../host/node/errors.js";
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import type { MemberHost, ReplicaContext } from "./context.js";
 
-/** Time between two looks at a change in progress, and the time that a step of it may take, in ms. */
+/** The time between two checks of a change in progress, in ms. */
 const PAUSE = 100;
 const TIMEOUT = 2000;
 
@@ -42,7 +42,7 @@ export class ReplicaOperator implements ChaosOperator {
     this.replace(host);
   }
 
-  /** A lost quorum is no matter of the machine. */
+  /** Does nothing, because a lost quorum does not test the machine. */
   async meetDisaster(): Promise<void> {}
 
   replace(host: MemberHost): void {
@@ -68,7 +68,7 @@ export class ReplicaOperator implements ChaosOperator {
     }
   }
 
-  /** The member leaves, or the leader removes it. */
+  /** Removes a member: it leaves by itself, or the leader removes it. */
   async #remove({ id, up }: MemberHost): Promise<void> {
     try {
       if (up !== undefined) return await up.leave();

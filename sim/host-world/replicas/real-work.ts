@@ -7,9 +7,9 @@
 const MAX_WAIT = 60_000;
 
 export class RealWork {
-  /** The instances that wait now. Each has a real timer. */
+  /** The number of instances that are waiting now. Each has a real timer. */
   static waiting = 0;
-  /** The promises so far. */
+  /** The number of promises that have been tracked so far. */
   count = 0;
   readonly #pending = new Set<Promise<unknown>>();
 
@@ -48,7 +48,7 @@ export class RealWork {
   }
 }
 
-/** For a machine that does no real work. Its handlers may then wait in virtual time. */
+/** A stand-in for a machine that does no real work. Its handlers may then wait in virtual time. */
 export class NoRealWork extends RealWork {
   override track<Result>(result: Result): Result {
     return result;

@@ -105,7 +105,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
     return new ReplicaHost(this, id);
   }
 
-  /** The workload checks each command as it runs. */
+  /** Does nothing, because the workload checks each command as it runs. */
   protected check(): void {}
 
   async #finishRealWork(): Promise<void> {

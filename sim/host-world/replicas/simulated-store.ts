@@ -13,7 +13,7 @@ import type { RealWork } from "./real-work.js";
 export interface StoreContext {
   readonly realWork: RealWork;
   isAlive(): boolean;
-  /** The process may crash here. */
+  /** Marks a point at which the process may crash. */
   crashPoint(): void;
   restored(): void;
 }
@@ -23,7 +23,7 @@ const NEVER = new Promise<never>(() => undefined);
 export class SimulatedStore implements StateStore {
   readonly durability: Durability;
   readonly comparedState?: (resume: () => void, digest?: Digest) => AsyncGenerator<Uint8Array>;
-  /** The latest call. */
+  /** The result of the latest call of the store, which `close` waits for. */
   #last: unknown;
   /** Snapshots and digests that are being read. */
   readonly #streams = new Set<AsyncIterator<Uint8Array>>();
@@ -107,7 +107,7 @@ export class SimulatedStore implements StateStore {
     }
   }
 
-  /** The snapshot arrives in virtual time, which stands still for real work. So it is collected first. */
+  /** Restores a snapshot. It is collected first, because it arrives in virtual time, which real work stops. */
   async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
     const pieces: Uint8Array[] = [];
     let failure: { readonly error: unknown } | undefined;
@@ -124,7 +124,7 @@ export class SimulatedStore implements StateStore {
     this.process.restored();
   }
 
-  /** Also called after a crash, to release the store's files. */
+  /** Closes the store. It is also called after a crash, to release the store's files. */
   close(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     this.#isClosed = true;

@@ -19,7 +19,7 @@ const RELOAD_MS = 500;
 /** The ms within which a message in flight arrives, and a member acts on it. */
 const NOTICE_MS = 5;
 
-/** One process, once its replica has started. */
+/** The state of the application in one process, once its replica has started. */
 interface Run {
   readonly host: LedgerHost;
   readonly replica: RunningReplica;
@@ -28,13 +28,13 @@ interface Run {
   isAlive(): boolean;
   /** The latest job of `whileLeader`, with the time at which the member ceased to lead its term. */
   job?: { readonly signal: AbortSignal; readonly token: number; deposedAt?: number; hasEnded: boolean };
-  /** The latest term that it has led, and the last index at which a command had run by its beginning. */
+  /** The latest term that the member has led, and the last index at which a command had run by its beginning. */
   led?: { readonly term: number; readonly index: number };
-  /** Since when, in ms, it has been cut off from all other members. */
+  /** Since when, in ms, the member has been cut off from all others. */
   aloneSince?: number | undefined;
-  /** Whether it was sound when its program began to stop it. */
+  /** Whether the member was sound when its program began to stop it. */
   wasSound?: boolean;
-  /** The signals of its calls of `send` that have not returned. */
+  /** The signals of the outbox's calls of `send` that have not returned. */
   readonly sending: Set<AbortSignal>;
 }
 
@@ -71,7 +71,7 @@ export class Application {
     });
   }
 
-  /** Call this after each event. */
+  /** Checks the leaders' jobs and the outboxes of all processes. Call this after each event. */
   check(): void {
     const { hosts, milliseconds, network } = this.world;
     for (const run of this.#runs) {
@@ -89,7 +89,7 @@ export class Application {
     }
   }
 
-  /** A job begins with all commands of earlier terms, and takes a moment to end. */
+  /** The job of `whileLeader`. It checks that it has all commands of earlier terms, and takes a moment to end. */
   async #work(run: Run, signal: AbortSignal, token: number): Promise<void> {
     const { job: earlier, led, replica, runtime } = run;
     const job = { signal, token, hasEnded: false };
@@ -124,7 +124,7 @@ export class Application {
     }
   }
 
-  /** The receiver refuses some items, and responds to others too late. */
+  /** The outbox's `send`. Its receiver refuses some items, and responds to others too late. */
   async #send(run: Run, id: number, { signal, token }: OutboxContext): Promise<void> {
     const { random, world } = this;
     const { aloneSince = world.milliseconds, host, oracle, runtime, sending } = run;
@@ -147,7 +147,7 @@ export class Application {
     world.probe("items of the outbox sent");
   }
 
-  /** The end of a term has aborted a `send`. A clean stop of a sound leader must wait for it, unless the disk fails. */
+  /** Checks a `send` that the end of a term has aborted: a sound leader's clean stop must wait for it. */
   #cutShort(run: Run, id: number): void {
     const { host, replica } = run;
     const { settings } = this.world;

@@ -15,10 +15,10 @@ const CALL_MS = 1000;
 /** The ms by which a time limit may end late. */
 const LATENESS_MS = 50;
 const PATIENT = { timeout: Number.POSITIVE_INFINITY };
-/** The cluster keeps this many sessions, and each start of a member opens one. */
+/** The number of replicas' sessions that the cluster keeps. Each start of a member opens one. */
 const MAX_SESSIONS = 64;
 
-/** "ok", "late" if the process has ended or the caller waits no longer, or the name of the error. */
+/** How a call has ended: "ok", the error's name, or "late" if the process has ended or the caller has given up. */
 export type Ending = string;
 
 export class Callers {
@@ -28,7 +28,7 @@ export class Callers {
 
   constructor(private readonly world: LedgerContext) {}
 
-  /** One client. It also calls the members of an earlier cluster, which keep that cluster's promises. */
+  /** Runs one client. It also calls the members of an earlier cluster, which keep that cluster's promises. */
   async run(random: Rng, isServing: () => boolean): Promise<void> {
     const { world } = this;
     const parity = () => random.pick([undefined, 0, 1]);
@@ -61,7 +61,7 @@ export class Callers {
     return this.#bounded(this.#command(host, "append", item, { key }).then(({ ending }) => ending));
   }
 
-  /** @param local the items that a local query must have; without them, the query is linearizable */
+  /** Reads the ledger. With `local`, it is a local query that must have those items; otherwise it is linearizable. */
   read(host: LedgerHost, parity?: number, local?: readonly number[]): Promise<Ending> {
     const options = { ...PATIENT, consistency: local ? "local" : "linearizable" } as const;
     return this.#bounded(this.#query(host, parity, local, async ({ queries }) => queries["items"]?.(parity, options)));
@@ -73,7 +73,7 @@ export class Callers {
     await this.append(host, this.world.nextItem(), { signal: controller.signal });
   }
 
-  /** Several commands, some of them in one batch. */
+  /** Appends several items, some of them in one batch. */
   async #appendSeveral(host: LedgerHost, random: Rng): Promise<void> {
     for (let count = 0; count < 4; count++) {
       void this.append(host);
@@ -81,7 +81,7 @@ export class Callers {
     }
   }
 
-  /** A local query sees its member's own commands. */
+  /** Appends an item, and checks that a local query on the same member sees it. */
   async #appendAndSee(host: LedgerHost): Promise<void> {
     const [item, { oracle, up }] = [this.world.nextItem(), host];
     const call = oracle.begin([]);
@@ -89,13 +89,13 @@ export class Callers {
     if (isDone && host.up === up && oracle.counts(call)) await this.read(host, undefined, [item]);
   }
 
-  /** Even after a restart, unless the disk has lost the member's record of its outcomes. */
+  /** Checks that a local query has all items that its member acknowledged, even after a restart without lost writes. */
   #readOwn(host: LedgerHost): Promise<Ending> {
     const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
     return this.read(host, undefined, mayLoseWrites(this.world.settings) ? [] : own);
   }
 
-  /** A live query begins with a current result, also if it shares the work of an earlier one. */
+  /** Checks that a live query begins with a current result, also if it shares the work of an earlier one. */
   #watchOnce(host: LedgerHost, parity: number | undefined): Promise<Ending> {
     return this.#query(host, parity, undefined, async ({ watch }) => {
       for await (const items of watch["items"]?.(parity, PATIENT) ?? []) return items;
@@ -103,7 +103,7 @@ export class Callers {
     });
   }
 
-  /** The caller repeats a command at any member until it has a result, and once more. Last, it misuses the key. */
+  /** Repeats a keyed command at any member until it has a result, and once more. Last, it misuses the key. */
   async #appendWithKey(first: LedgerHost, random: Rng): Promise<void> {
     const { world } = this;
     const [item, { oracle }] = [world.nextItem(), first];
@@ -131,7 +131,7 @@ export class Callers {
     else this.world.violate("keys", `on member ${id}, ${message}`);
   }
 
-  /** Stands for the restarts of months. */
+  /** Opens so many sessions that the existing ones are evicted, as the restarts of months would. */
   #evictSessions(): void {
     const node = this.world.leader()?.node;
     this.#hasEvicted = true;
@@ -139,7 +139,7 @@ export class Callers {
     this.world.probe("sessions evicted");
   }
 
-  /** @param call that of the first attempt, for a retry with a key */
+  /** Sends a command, and tells the oracle its outcome. A retry with a key passes the `call` of the first attempt. */
   async #command(host: LedgerHost, name: string, item: number, options: CommandOptions, call = host.oracle.begin()) {
     const { id, oracle, up } = host;
     // A command that not all members have may wait, and one with a key may be a repeat.
@@ -160,7 +160,7 @@ export class Callers {
     return end;
   }
 
-  /** A command in flight survives elections. It does not survive its replica, or a copy that lacks its result. */
+  /** Whether a replica may give a command up: only if it stops, is removed or wrong, or a copy lacks the result. */
   #mayGiveUp({ isRemoved, operations }: RunningReplica, { message }: Error): boolean {
     if (message.includes("lacks its result")) return this.world.settings.replicas.isDurable || this.#hasEvicted;
     return operations.hasStopped || isRemoved || operations.standing.name === "wrong";
@@ -179,7 +179,7 @@ export class Callers {
     return ending;
   }
 
-  /** A process that has ended tells its caller nothing. */
+  /** Makes a call at a replica, which must end unless the process does. A process that has ended tells nothing. */
   async #call(host: LedgerHost, what: string, ask: (replica: RunningReplica) => Promise<unknown> | undefined) {
     const [{ goals }, { id, up }] = [this.world, host];
     const isAlive = () => (up?.operations.parts.runtime as Incarnation | undefined)?.alive === true;
@@ -200,7 +200,7 @@ export class Callers {
     return end;
   }
 
-  /** The call goes on when its caller has turned to the next one. */
+  /** Waits for a call for a limited time. The call goes on when its caller has turned to the next one. */
   async #bounded(call: Promise<unknown>): Promise<Ending> {
     this.world.spawn(call);
     const outcome = await this.world.within(CALL_MS, () => call);

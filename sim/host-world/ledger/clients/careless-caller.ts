@@ -9,7 +9,7 @@ import { REFUSE } from "../machine.js";
 const CALL_MS = 1000;
 const CALLERS = ["ada", "bob", undefined];
 const DISK_FAILURE = "EIO: i/o error, write";
-/** Fields that break a conversion to text, or that look like a failure of the disk. */
+/** Inputs whose fields break a conversion to text, or look like a failure of the disk. */
 const INPUTS = [
   { code: { toString: 1 } },
   { name: { toString: 1 } },

@@ -9,10 +9,10 @@ import type { LedgerContext } from "../host.js";
 import type { Oracle } from "../oracle.js";
 import { simulatedFetch } from "./simulated-fetch.js";
 
-/** Each name stands for the member at its position. */
+/** The client's URLs. Each host name stands for the member at its position. */
 const URLS = ["http://member-a", "http://member-b", "http://member-c", "http://member-d", "http://member-e"];
 const TIMEOUTS = [100, 1000, 10_000, 10_000];
-/** The id in reports, and on the network. */
+/** The remote client's id in reports, and on the network. */
 const OUTSIDE = 0;
 const RELOAD_MS = 500;
 
@@ -87,7 +87,7 @@ export class RemoteClient {
     return this.world.settings.faults.has("bad-release") && (error as { code?: unknown }).code === code;
   }
 
-  /** Like a page that is reloaded while its query is off. */
+  /** Watches the ledger, and starts again while its query is turned off, like a page that is reloaded. */
   async #keepWatching(client: LedgerClient, oracle: Oracle, isOpen: () => boolean): Promise<void> {
     for (; isOpen(); await this.world.sleep(RELOAD_MS)) {
       try {

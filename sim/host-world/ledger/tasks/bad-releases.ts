@@ -14,7 +14,7 @@ import type { Task } from "./task.js";
 
 /** The longest time between two restarts, in ms. */
 const MAX_PAUSE_MS = 500;
-/** By handler, how the printed text names it. */
+/** For each handler, the name by which a member's printed text calls it. */
 const HANDLERS = { append: 'command "append"', mark: 'command "mark"', items: 'query "items"', "due.mark": "due.mark" };
 
 export class BadRelease {
@@ -30,7 +30,7 @@ export class BadRelease {
   readonly #oracle: Oracle;
   /** The members on which the defect has shown. */
   readonly #struck = new Set<HandlerHost>();
-  /** A command is faulty after this index; and the first index at which it has been. */
+  /** The index up to which the faulty command still works. */
   #soundUpTo = 0;
   #index: number | undefined;
   #isOver = false;
@@ -99,7 +99,7 @@ export class BadRelease {
     return this.#effect;
   }
 
-  /** @returns the printed values; undefined if the members got past the handler without naming it */
+  /** Waits for the METALRAFT_SKIP values that members print; undefined if they got past the handler without any. */
   async #awaitAdvice(): Promise<string[] | undefined> {
     const { task } = this;
     const { callers, world } = task;
@@ -160,8 +160,8 @@ export class BadRelease {
   }
 
   /**
-   * Members may differ if a majority skips a command while all that have finished it are unreachable, or have lost its
-   * outcome. They must not if every majority has a member whose disk knows of the command.
+   * Lets the oracle allow a difference if a majority skips a command while all that have finished it are unreachable,
+   * or have lost its outcome. Members must not differ if every majority has a member whose disk knows of the command.
    */
   #exposeUnlessWitnessed(wasStable: () => boolean): void {
     const { members, oracle, settings } = this.task.world;
@@ -173,7 +173,7 @@ export class BadRelease {
   }
 
   /**
-   * Each member must be ready, and respond to a command and a query in one of the expected ways.
+   * Waits until each member is ready, and responds to a command and a query in one of the expected ways.
    * @param prepare runs before each attempt
    */
   async #awaitService(hosts: () => LedgerHost[], expected: (name: string) => string[], prepare?: () => Promise<void>) {

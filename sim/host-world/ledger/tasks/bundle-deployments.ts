@@ -8,7 +8,7 @@ import type { Task } from "./task.js";
 
 /** The longest time between two steps of a roll-out, in ms. */
 const MAX_PAUSE_MS = 1000;
-/** Few, so that earlier bundles return. */
+/** The number of different result styles that bundles have. It is small, so that earlier bundles return. */
 const STYLES = 7;
 
 export async function deployBundles(task: Task): Promise<void> {

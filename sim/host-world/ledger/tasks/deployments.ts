@@ -5,14 +5,14 @@ import { SNAPSHOT_FAULTS } from "../settings.js";
 import { mend } from "./resyncs.js";
 import type { Task } from "./task.js";
 
-/** The ms for which a trial runs. */
+/** The ms for which a member runs a release on trial. */
 const TRIAL_MS = 1000;
 
 export function deployAny(task: Task): Promise<void> {
   return task.random.pick([edit, tryCanary, addCommand])(task, task.pickMember());
 }
 
-/** A member restarts with code that would give its last command another outcome. */
+/** Restarts a member with code that would give its last command another outcome. */
 async function edit(task: Task, host: LedgerHost): Promise<void> {
   const { random, world } = task;
   const { up } = host;
@@ -36,7 +36,7 @@ async function edit(task: Task, host: LedgerHost): Promise<void> {
   host.edit = undefined;
 }
 
-/** One member tries version 2 without the code of version 1, is asked for a snapshot, and goes back. */
+/** Lets one member try version 2 without the code of version 1, asks it for a snapshot, and rolls it back. */
 async function tryCanary(task: Task, host: LedgerHost): Promise<void> {
   const { world } = task;
   if (world.code.version > 1 || task.joined.length < 3 || world.settings.replicas.isDurable) return;
@@ -48,7 +48,7 @@ async function tryCanary(task: Task, host: LedgerHost): Promise<void> {
   world.probe("canaries rolled back");
 }
 
-/** All members get a command that clients then use. One member goes back, and gets the command again. */
+/** Gives all members a command that clients then use. One member goes back, and gets the command again. */
 async function addCommand(task: Task, host: LedgerHost): Promise<void> {
   const { world } = task;
   task.report("deploy", `a command is added, and member ${host.id} goes back`);
@@ -61,7 +61,7 @@ async function addCommand(task: Task, host: LedgerHost): Promise<void> {
 }
 
 /**
- * One member gets a new version whose `previous` is not the deployed code. It must notice, and heal with the old
+ * Gives one member a new version whose `previous` is not the deployed code. It must notice, and heal with the old
  * program or a corrected one.
  */
 export async function tryWrongPrevious(task: Task): Promise<void> {

@@ -16,14 +16,14 @@ import { type LedgerHost, memberOf } from "../host.js";
 import { Oracle } from "../oracle.js";
 import type { Task } from "./task.js";
 
-/** ms for which the former members run, and that a backup may take. */
+/** The ms for which the members of the former cluster run again. It is also the time limit of a backup. */
 const VISIT_MS = 1500;
 /** ms after which no message of the old cluster is in flight. With TCP, they end with their connections. */
 const DRAIN_MS = 6500;
-/** The beginning of an entry, up to its kind. */
+/** The length of the beginning of a log entry, up to and including its kind. */
 const ENTRY_PREFIX_BYTES = 3;
 const ROTTING_KINDS = [EntryKind.REGISTER, EntryKind.COMMAND, EntryKind.COMMAND, EntryKind.ACTIVATE];
-/** With a client over HTTP. */
+/** The kinds of entries that a disaster may damage in a world with a client over HTTP. */
 const ROTTING_APPLICATION_KINDS = [
   ...ROTTING_KINDS,
   EntryKind.CLIENT_SESSION,
@@ -40,7 +40,7 @@ export class Disasters {
     private readonly settled: () => Promise<void>,
   ) {}
 
-  /** The survivor must keep all that it had applied, except the entries that the recovery names. */
+  /** Recovers the cluster from one member, which must keep all it had applied, but for entries reported as lost. */
   async recover(survivor: LedgerHost): Promise<void> {
     const { random, world } = this.task;
     const old = world.oracle;
@@ -78,7 +78,7 @@ export class Disasters {
     });
   }
 
-  /** Some members restore the backup under their old ids and addresses. A majority of them may then do so again. */
+  /** Has some members restore a backup under their old ids and addresses. A majority may then do so again. */
   async restore(source: LedgerHost): Promise<void> {
     const { random, world } = this.task;
     const promised = [...world.oracle.promised.keys()];
@@ -114,7 +114,7 @@ export class Disasters {
     world.probe("backups restored twice");
   }
 
-  /** @param prepare called while all members are stopped */
+  /** Founds a new cluster on these members. `prepare` is called while all members are stopped. */
   async #found(founders: readonly LedgerHost[], inherited: readonly number[], prepare: () => void): Promise<void> {
     const { random, world } = this.task;
     const former = world.members.filter((host) => !founders.includes(host));
@@ -143,7 +143,7 @@ export class Disasters {
     world.oracle = new Oracle(world, inherited);
   }
 
-  /** @returns whether the log had an entry of the drawn kind */
+  /** Damages a log entry of a randomly drawn kind. Returns whether the log had one. */
   #damageEntry({ volume }: LedgerHost): boolean {
     const { random, world } = this.task;
     const kinds = world.settings.replicas.isApplication === true ? ROTTING_APPLICATION_KINDS : ROTTING_KINDS;

@@ -4,17 +4,17 @@ import { StoppedError } from "../../../../host/node/errors.js";
 import type { LedgerHost } from "../host.js";
 import type { Task } from "./task.js";
 
-/** The ms that a request may take, and the longest pause between two changes. */
+/** The ms that a request to remove a member may take. */
 const REQUEST_MS = 2000;
 const MAX_PAUSE_MS = 2000;
 
 export const CHANGES = ["new member", "removed member", "lost member", "lost member"] as const;
 
 export class Members {
-  /** It rises at the beginning and at the end of each task. */
+  /** A counter that rises at the beginning and at the end of each change of the members. */
   #changes = 0;
   #tasks = 0;
-  /** One member departs at a time, so that a majority remains. */
+  /** Whether a member is departing. Only one does so at a time, so that a majority remains. */
   #isDeparting = false;
 
   get isChanging(): boolean {
@@ -26,7 +26,7 @@ export class Members {
     return () => this.#changes === changes && !this.isChanging;
   }
 
-  /** @param host the member that goes */
+  /** Makes one change of the members. `host` is the member that goes. */
   async change(task: Task, change: string, host: LedgerHost): Promise<void> {
     this.#changes++;
     this.#tasks++;
@@ -54,7 +54,7 @@ export class Members {
     host.retire();
   }
 
-  /** The operator takes a start that succeeds for the end of the change, unless an error has said otherwise. */
+  /** Adds a member. A start that succeeds counts as the end of the change, unless an error has said otherwise. */
   async #add(task: Task, replaced?: LedgerHost): Promise<void> {
     const { world } = task;
     // A durable store has outlived the code that wrote it, so the new member's code may compute the old log otherwise.
@@ -68,7 +68,7 @@ export class Members {
     if (replaced && host.told.some((text) => text.includes("has not replaced"))) await this.#remove(task, replaced);
   }
 
-  /** The member leaves, or the leader removes it. */
+  /** Removes a member: it leaves by itself, or the leader removes it. */
   async #remove(task: Task, host: LedgerHost): Promise<void> {
     const { world } = task;
     const { id } = host;

@@ -12,7 +12,7 @@ import type { Task } from "./task.js";
 const VISIT_MS = 2000;
 const YEAR_MS = 365 * 86_400_000;
 
-/** One member, or all, restart at new addresses. Only their own settings change. */
+/** Restarts one member, or all, at new addresses. Only their own settings change. */
 export async function move(task: Task): Promise<void> {
   const { random, world } = task;
   const hosts = random.oneIn(2) ? world.members : [task.pickMember()];
@@ -28,7 +28,7 @@ export async function move(task: Task): Promise<void> {
 }
 
 /**
- * A member returns with an empty volume and its old settings.
+ * Restarts a member with an empty volume and its old settings.
  * @returns that member, which needs a successor
  */
 export async function emptyVolume(task: Task): Promise<LedgerHost | undefined> {
@@ -43,7 +43,7 @@ export async function emptyVolume(task: Task): Promise<LedgerHost | undefined> {
   return host;
 }
 
-/** A member is stopped, and other programs get its directory and its backup. */
+/** Stops a member, and gives its directory and its backup to other programs. */
 export async function mixUp(task: Task): Promise<void> {
   const { world } = task;
   const host = task.pickMember();
@@ -67,7 +67,7 @@ export async function mixUp(task: Task): Promise<void> {
   };
 }
 
-/** The clock of one member is a year ahead for a while, or behind. */
+/** Sets the clock of one member a year ahead, or behind, for a while. */
 export async function stepClock(task: Task): Promise<void> {
   const { random, world } = task;
   const host = task.pickLeader();

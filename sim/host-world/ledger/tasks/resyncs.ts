@@ -9,21 +9,21 @@ import type { Task } from "./task.js";
 const REQUEST_MS = 2000;
 
 interface Plan {
-  /** The source of the first order. */
+  /** The member from which the first resync copies the state. */
   readonly source?: LedgerHost | undefined;
-  /** A member that cannot be the source. */
+  /** A member that cannot be the source of a resync. */
   readonly unfit?: LedgerHost | undefined;
-  /** The kind of notice that the first order waits for. By default, any alarm will do. */
+  /** The kind of notice that the first resync waits for. By default, any alarm will do. */
   readonly notice?: string;
   /** Whether the members differ in no outcome, so that only a digest can show it. */
   readonly isSilent?: boolean;
   /** Whether members that are equal need no resync. Otherwise their files may still bring the difference back. */
   readonly mayBeOver?: boolean;
-  /** Whether the first order must keep every acknowledged command. */
+  /** Whether the first resync must keep every acknowledged command. */
   readonly keeps?: boolean;
 }
 
-/** Resolves when the members are equal and ready. */
+/** Repairs members that differ, with resyncs. Resolves when the members are equal and ready. */
 export async function mend(task: Task, plan: Plan): Promise<void> {
   const { world } = task;
   const { oracle } = world;
@@ -52,7 +52,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   oracle.settle(task.pickMember().view as View, !keeps);
 }
 
-/** Some members may have finished a command that others skip. The operator then keeps or drops it. */
+/** Settles a skip. If some members have finished the command that others skip, the operator keeps or drops it. */
 export async function settleSkip(task: Task, index: number): Promise<void> {
   const { random, world } = task;
   const { oracle } = world;
@@ -89,7 +89,7 @@ export async function order({ world }: Task, source: LedgerHost, through: Ledger
   return isGiven;
 }
 
-/** The source of the order that all these members have completed; undefined if there is none. */
+/** The source of the resync that all these members have completed; undefined if there is none. */
 export function completedSource(hosts: readonly LedgerHost[]): number | undefined {
   const orders = hosts.map(({ up }) => (up?.leader ? up.operations.parts.record.durableFacts.resync : undefined));
   const isDone = orders.every((each, at) => {
@@ -99,7 +99,7 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
   return isDone ? orders[0]?.from : undefined;
 }
 
-/** @returns the source of the last order */
+/** Orders a resync, and waits until it is done. Returns the source of the last order. */
 async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost> {
   const { random, world } = task;
   const isFit = (host: LedgerHost) => host.state === "member" && (host !== unfit || task.joined.length === 1);
@@ -126,6 +126,7 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
 }
 
 /**
+ * Waits until a notice says that the members differ, or until they are equal.
  * @param limit the reason for which no notice may come
  * @returns whether the members are equal
  */

@@ -14,14 +14,14 @@ import type { LedgerHost } from "../host.js";
 import { settleSkip } from "./resyncs.js";
 import type { Task } from "./task.js";
 
-/** The ms for which the operator waits for the command to strike. */
+/** The ms for which the operator waits for the fatal command to end a process. */
 const STRIKE_MS = 2000;
 
 export class FatalCommands {
   /** By item, the index of its command, which is 0 until it has ended a process, and the member that it spares. */
   readonly #items = new Map<unknown, { index: number; readonly survivor: LedgerHost | undefined }>();
 
-  /** The machine, with an `append` that ends the process for a fatal item. */
+  /** Wraps the machine, so that its `append` ends the process for a fatal item. */
   infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine {
     const original = machine.commands["append"] as (state: unknown, item: unknown, context: CommandContext) => unknown;
     const append = (state: unknown, item: unknown, context: CommandContext) => {
@@ -63,7 +63,7 @@ export class FatalCommands {
   }
 }
 
-/** A member refuses while its log lacks the entry, so the operator tries again at each of its starts. */
+/** Runs `metalraft skip` on some members. One refuses while its log lacks the entry, so it is tried at each start. */
 async function skipOnSome(task: Task, index: number, survivor: LedgerHost | undefined): Promise<void> {
   const { random, world } = task;
   const wanted = 1 + random.below(world.members.length);

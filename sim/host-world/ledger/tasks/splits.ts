@@ -37,7 +37,7 @@ export async function split(task: Task): Promise<void> {
   world.probe("splits mended");
 }
 
-/** An order reaches only a member that is cut off. The others then complete a later one, which must stand. */
+/** Gives a resync order to a member that is cut off. The others then complete a later one, which must stand. */
 async function overrule(task: Task): Promise<void> {
   const { world } = task;
   const wasStable = world.operator.watchMembers();

@@ -4,12 +4,12 @@ import { type Defect, STALL_MS } from "../faulty-handlers.js";
 import type { LedgerHost } from "../host.js";
 import type { Task } from "./task.js";
 
-/** ms for which a handler stalls, and for which a member applies commands slowly. Both outlast a hand-over. */
+/** The ms for which a handler stalls. It outlasts a hand-over. */
 const STALLED_MS = 4000;
 const SLOW_MS = 9000;
 const SLOW_KINDS = ["append", "items", "all"] as const;
 
-/** On one member, often the leader, a command or a query stalls, or all commands are slow for a while. */
+/** Stalls a command or a query on one member, often the leader, or makes all its commands slow for a while. */
 export function slowDown(task: Task): Promise<void> {
   return slowHandlers(task, task.pickLeader(), task.random.pick(SLOW_KINDS));
 }

@@ -5,7 +5,7 @@ import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import type { LedgerCode } from "../machine.js";
 
-/** The ms between two looks. */
+/** The ms between two checks of a condition that the operator waits for. */
 export const POLL_MS = 100;
 /** The ms for which a roll-out waits for one member. */
 const START_MS = 3000;
@@ -30,7 +30,7 @@ export class Task {
     return this.random.pick(this.joined);
   }
 
-  /** Mostly the leader, and otherwise any member. */
+  /** Picks a member: mostly the leader, and otherwise any. */
   pickLeader(): LedgerHost {
     const leader = this.joined.find(({ id }) => id === this.world.leaderId());
     return leader === undefined || this.random.oneIn(3) ? this.pickMember() : leader;
@@ -42,7 +42,7 @@ export class Task {
     this.world.log(what);
   }
 
-  /** @returns false if the time has passed first */
+  /** Waits until a condition is met. Returns false if `ms` have passed first. */
   async until(what: string, isMet: () => unknown, ms = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { world } = this;
     for (const end = world.milliseconds + ms; world.milliseconds < end; await world.sleep(POLL_MS)) {
@@ -66,7 +66,7 @@ export class Task {
     }
   }
 
-  /** Gives a release to all members, also to those that join meanwhile, until something has happened. */
+  /** Gives a release to all members, also to those that join meanwhile, until a condition is met. */
   async rollOut(code: LedgerCode, what: string, isMet: () => boolean): Promise<void> {
     await this.until(what, async () => {
       await this.roll(
