@@ -60,7 +60,7 @@ const DECODE_UNTRUSTED: DecodeOptions = {
   },
 };
 
-/** Throws a {@link DataError} unless the value is plain data. `subject` and `root` name the value in the error. */
+/** Throws a DataError unless the value is plain data. `subject` and `root` name the value in the error. */
 export function checkData(value: unknown, subject: string, root: string): void {
   if (isPlainData(value, MAX_DEPTH, MAX_OBJECTS)) return;
   let objects = 0;
