@@ -93,7 +93,8 @@ export class EarlierPrograms {
     }
     if (typeof this.#joinSnapshot === "string") return true;
     // The machine's queue may be waiting for the very member that the new one replaces.
-    return queue.isStreaming && !queue.isReading && runtime.now() - this.#joinSnapshot.since > electionTimeout;
+    const isHeldUp = queue.isStreaming ? !queue.isReading : interpreter.isAhead;
+    return isHeldUp && runtime.now() - this.#joinSnapshot.since > electionTimeout;
   }
 
   /** Whether no peer is known to have this member's state. A member becomes a voter before it has its copy. */

@@ -174,6 +174,20 @@ it.each(["no", "an old"])("a successor ends the wait for a lost member's migrati
   expect(await cluster.command(1, "add", "later")).toBe("later");
 });
 
+it("a successor ends the wait for the lost source of a resync, although the others have restarted", async () => {
+  const cluster = new Copies(3);
+  const replicas = await cluster.startAll(cluster.shop());
+  await cluster.settle(Promise.all(replicas.map(({ node }) => node.snapshot())));
+  await cluster.command(1, "add", "first");
+  await cluster.sleep(100);
+  await cluster.crash(1, 2, 3);
+  const resync = { term: 1, number: 1, from: 3, differing: [1, 2], unsaved: [1, 2, 3] };
+  for (const id of [1, 2]) await cluster.editRecord(id, { resync });
+  await cluster.settle(Promise.all([1, 2].map((id) => cluster.open(cluster.shop(), id))));
+  await cluster.start(cluster.shop(), 4, { contact: 1, replaces: 3 });
+  expect(await cluster.linesOf(4)).toEqual(["first"]);
+});
+
 it("a successor whose promotion is dropped after its restart is not ready until it is promoted again", async () => {
   const cluster = new Copies(5);
   const isVoterOn = (replica: Replica | undefined) => ((replica?.node.roles(6) ?? 0) & MemberRole.VOTER) !== 0;
