@@ -19,6 +19,7 @@ import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
 import { nameCommands, type ProgramContext } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
+import { disputesSkip } from "./skip-disputes.js";
 
 type State = "sound" | "wrong" | "healing" | "saving";
 
@@ -191,7 +192,11 @@ export class PreviousGuard {
 
   #condemn(evidence: string): void {
     const { id, interpreter, notice, queue, record } = this.context;
-    if (this.#state !== "sound") return;
+    // A skip explains the difference too, and healing would drop the command that only this member has finished.
+    const isDisputed = this.options.monitor
+      .statuses()
+      .some(([, status]) => status && disputesSkip(this.context, status));
+    if (this.#state !== "sound" || isDisputed) return;
     this.#enter("wrong");
     queue.seal();
     // A write that fails is made up for by the next one.

@@ -248,6 +248,15 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
   },
   {
     ...SKIPS,
+    name: "overlap-skip-is-blamed-on-previous",
+    rule: "A member that has finished a command which a peer skips is not healed as if its previous were wrong.",
+    file: "host/replica/divergence/previous-guard.ts",
+    text: " || isDisputed",
+    instead: "",
+    title: "is not taken for a member with a wrong previous",
+  },
+  {
+    ...SKIPS,
     name: "overlap-snapshot-drops-a-command-silently",
     rule: "A member says so if a loaded state skips a command that it has finished.",
     text: "this.#reportLostCommands();",

@@ -7,6 +7,7 @@ import { decodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { entryIn } from "../../../../host/replica/state/skip-rules.js";
+import { Skips } from "../../../../host/replica/state/skips.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
 import { type Ledger, ledgers } from "../machines.js";
 import { Bundled } from "../upgrades/bundled.js";
@@ -333,6 +334,24 @@ describe("a member that has finished a command which the others skip", () => {
     await cluster.command(1, "count");
     await cluster.restart(machine, [], 1, 2, 3);
     expect(cluster.fileOf(3).lines).toEqual(["first", "slow"]);
+  });
+
+  it("is not taken for a member with a wrong previous during a roll-out", async () => {
+    const cluster = new Shop(3);
+    const previous = shop(cluster.fileOf, (id) => id !== 3 && never()) as Machine;
+    const upgrade = shop(cluster.fileOf, never, { version: 2, previous, migrate() {} }) as Machine;
+    const asked = vi.spyOn(Skips.prototype, "has");
+    await cluster.startAll(previous);
+    await cluster.restart(upgrade, [], 3);
+    await cluster.add(3, "slow");
+    const [{ seedLow } = { seedLow: 0 }, index = 0] = asked.mock.lastCall ?? [];
+    asked.mockRestore();
+    await cluster.crash(1, 2);
+    for (const id of [1, 2]) await cluster.editRecord(id, { skipped: { [index]: seedLow } });
+    await cluster.restart(previous, [], 1, 2);
+    await cluster.restart(upgrade, [], 3);
+    expect(cluster.told).toMatch(CHOICE);
+    expect(cluster.fileOf(3).lines).toEqual(["slow"]);
   });
 
   it("takes the rule in a resync, although the digests are equal", async () => {
