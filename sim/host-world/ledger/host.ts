@@ -29,6 +29,7 @@ import {
   plainLedger,
 } from "./machine.js";
 import type { Limit, Oracle, View } from "./oracle.js";
+import { mayLoseWrites } from "./settings.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
 import { before, type StepListener, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
@@ -308,7 +309,7 @@ export class LedgerHost extends ReplicaHost {
     const { id, world } = this;
     if (kind !== "outbox-failed") world.log(`member ${id}, ${kind}: ${message}`);
     this.told.push(kind);
-    if (this.state === "member") this.oracle.noticed(id, kind, message);
+    if (this.state === "member") this.oracle.noticed(id, kind, message, mayLoseWrites(world.settings));
     if (this.handlers !== undefined) world.printed.push(message);
     if (kind === "resynced" && !this.told.includes("resync-backup"))
       world.violate("kept or given up", `member ${id} has replaced its state without a backup`);

@@ -32,6 +32,7 @@ export type Limit =
   | "a member that joins during a roll-out lacks the active code"
   | "after a dropped entry, a command and its retry both take effect"
   | "a crash just after a copy takes the outcome of a keyed command"
+  | "a power failure hides that a store has skipped a command"
   | "a failure of the disk takes the outcome of a keyed command";
 
 /** A member's state after an entry. */
@@ -155,8 +156,10 @@ export class Oracle {
     return new Set(members.map(({ view }) => view && `${summaryOf(view)} ${view.drift}`)).size === 1;
   }
 
-  noticed(member: number, kind: string, message: string): void {
+  noticed(member: number, kind: string, message: string, mayLoseWrites: boolean): void {
     this.told.add(kind).add(message.includes('run "metalraft resync') ? "resync" : kind);
+    if (mayLoseWrites && message.includes("which its store has applied"))
+      return this.meet("a power failure hides that a store has skipped a command");
     // A late message may repeat an alarm that has ended.
     if (this.#state === "equal" && this.#driftedUpTo === 0 && ALARMS.includes(kind))
       this.world.violate("false alarms", `member ${member} reports ${kind}: ${message}`);
