@@ -99,9 +99,14 @@ export class EarlierPrograms {
 
   /** Whether no peer is known to have this member's state. A member becomes a voter before it has its copy. */
   async hasOnlyState(): Promise<boolean> {
-    const { interpreter, peers, standing } = this.context;
+    const { interpreter, peers, record, standing } = this.context;
+    // A migration may still fail on a peer that has not got past it. Without this member, the peers would cancel it.
+    const { failedActivations = {}, migratedAt = 0 } = record.facts;
+    const copied = Object.entries(failedActivations).flatMap(([at, result]) => (result === "stands" ? Number(at) : []));
+    const index = Math.max(migratedAt, ...copied);
+    const isCopy = (status: ProgramStatus | undefined) => hasState(status) && (status?.stateIndex ?? index) >= index;
     const isShared = () =>
-      peers().some((peer) => hasState(this.monitor.statusOf(peer)) && !isResyncPending(this.context, peer));
+      peers().some((peer) => isCopy(this.monitor.statusOf(peer)) && !isResyncPending(this.context, peer));
     if (interpreter.versions.version === 0 || standing().sendsState === "never" || isShared()) return false;
     await this.monitor.round();
     return !isShared();

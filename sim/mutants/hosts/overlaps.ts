@@ -64,6 +64,22 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
   },
   {
     ...UPGRADES,
+    name: "overlap-activation-leaves-with-its-only-pass",
+    rule: "A member that has passed a migration does not leave before a peer has got past it.",
+    file: "host/replica/copying/earlier-programs.ts",
+    text: "Math.max(migratedAt, ...copied)",
+    instead: "Math.max(0 * migratedAt, ...copied)",
+  },
+  {
+    ...UPGRADES,
+    name: "overlap-activation-leaves-with-its-only-copy",
+    rule: "A member that has copied the result of a migration does not leave before a peer has got past it.",
+    file: "host/replica/copying/earlier-programs.ts",
+    text: "Math.max(migratedAt, ...copied)",
+    instead: "Math.max(migratedAt, ...copied.slice(0, 0))",
+  },
+  {
+    ...UPGRADES,
     name: "overlap-activation-inherits-a-missing-name",
     rule: "A call of previous that has failed says nothing against the version that follows.",
     file: "host/replica/upgrades/missing-names.ts",

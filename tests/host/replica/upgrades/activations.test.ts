@@ -79,6 +79,29 @@ it("no member cancels an activation because of a removal that is not committed",
   expect([cluster.versions, cluster.failures]).toEqual([[2, 2, 2], []]);
 });
 
+it.each(["passed", "copied"])("the only member that has %s a migration leaves once a peer has it", async (way) => {
+  const cluster = new Copies(3);
+  const rehearsed = new Set<number>();
+  let failures = 0;
+  const migrate = async ({ id }: Store) => {
+    if (!rehearsed.has(id) || cluster.member(id).isLeader) return void rehearsed.add(id);
+    if (failures++ > 0 || way === "passed") await cluster.wait(4000);
+    throw new Error("a service has timed out");
+  };
+  const previous = cluster.shop();
+  const commands = { ...previous.commands, append: previous.commands.add };
+  await cluster.found(previous, cluster.shop({ version: 2, previous, migrate, commands }));
+  await cluster.until(() => failures === 2);
+  const leader = await cluster.leader();
+  await cluster.command(leader.id, "append", "acknowledged");
+  const copier = () => Number(/member (\d) takes the state/.exec(cluster.told)?.[1]);
+  const leavers = way === "passed" ? [leader.id] : [leader.id, await cluster.until(copier)];
+  for (const id of leavers) await cluster.settle(cluster.member(id).leave({ timeout: 10_000 }));
+  await cluster.sleep(5000);
+  const remaining = cluster.ids.find((id) => !leavers.includes(id)) ?? 0;
+  expect(await cluster.linesOf(remaining)).toEqual(["first", "acknowledged"]);
+});
+
 it("a member whose migration fails while it joins takes a state before it knows the members", async () => {
   const cluster = new Copies(2);
   const commands = { add: (lines: string[], line: string) => lines.push(line) };
