@@ -158,11 +158,11 @@ export class Oracle {
 
   noticed(member: number, kind: string, message: string, mayLoseWrites: boolean): void {
     this.told.add(kind).add(message.includes('run "metalraft resync') ? "resync" : kind);
-    if (mayLoseWrites && message.includes("which its store has applied"))
-      return this.meet("a power failure hides that a store has skipped a command");
     // A late message may repeat an alarm that has ended.
-    if (this.#state === "equal" && this.#driftedUpTo === 0 && ALARMS.includes(kind))
-      this.world.violate("false alarms", `member ${member} reports ${kind}: ${message}`);
+    if (this.#state !== "equal" || this.#driftedUpTo > 0 || !ALARMS.includes(kind)) return;
+    if (mayLoseWrites && message.includes("which its store has applied"))
+      this.meet("a power failure hides that a store has skipped a command");
+    else this.world.violate("false alarms", `member ${member} reports ${kind}: ${message}`);
   }
 
   /**
