@@ -93,7 +93,7 @@ export async function tryWrongPrevious(task: Task): Promise<void> {
   const isSpread = world.members.some((each) => each !== host && each.view?.drift !== drift);
   if (!isSpread && !isGone() && host.view?.drift !== drift)
     world.violate("equal or named", `member ${host.id} keeps a wrong state`);
-  await mend(task, { isSilent: true, mayBeOver: true });
+  await mend(task, { isSilent: () => true, mayBeOver: true });
   world.probe("wrong previous versions healed");
   await task.deploy(code);
 }

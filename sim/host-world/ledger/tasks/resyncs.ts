@@ -15,8 +15,8 @@ interface Plan {
   readonly unfit?: LedgerHost | undefined;
   /** The kind of notice that the first resync waits for. By default, any alarm will do. */
   readonly notice?: string;
-  /** Whether the members differ in no outcome, so that only a digest can show it. */
-  readonly isSilent?: boolean;
+  /** Tells whether the members can compare no outcome that differs, so that only a digest can show the difference. */
+  readonly isSilent?: () => boolean;
   /** Whether members that are equal need no resync. Otherwise their files may still bring the difference back. */
   readonly mayBeOver?: boolean;
   /** Whether the first resync must keep every acknowledged command. */
@@ -28,7 +28,8 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   const { world } = task;
   const { oracle } = world;
   const isBlind = world.canWait && !world.traits.hasDigest;
-  let limit: Limit | undefined = isBlind && plan.isSilent ? "members without a digest differ unnoticed" : undefined;
+  let limit = (): Limit | undefined =>
+    isBlind && plan.isSilent?.() ? "members without a digest differ unnoticed" : undefined;
   let { keeps = false } = plan;
   for (let round = 0; ; round++) {
     const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
@@ -40,7 +41,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
     const source = await resync(task, round === 0 ? plan.source : undefined, plan.unfit);
     const hasSnapshot = oracle.told.has(LEADERS_SNAPSHOT);
     const hasSpread = hasSnapshot || world.members.some((host) => !joined.includes(host));
-    limit = isBlind && hasSpread ? "a source or a joiner gets the leader's state during a resync" : undefined;
+    limit = () => (isBlind && hasSpread ? "a source or a joiner gets the leader's state during a resync" : undefined);
     keeps &&= source === plan.source && source.state === "member" && !hasSnapshot;
   }
   const isCalm = ({ up }: LedgerHost) => up?.isReady === true && !up.operations.seesDifference;
@@ -130,7 +131,7 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
  * @param limit the reason for which no notice may come
  * @returns whether the members are equal
  */
-async function awaitNotice(task: Task, kind: string | undefined, limit: Limit | undefined): Promise<boolean> {
+async function awaitNotice(task: Task, kind: string | undefined, limit: () => Limit | undefined): Promise<boolean> {
   const { oracle } = task.world;
   const what = `a notice ${kind ?? "that the members differ"}`;
   let areEqual: boolean | undefined;
@@ -142,8 +143,9 @@ async function awaitNotice(task: Task, kind: string | undefined, limit: Limit | 
     await tend(task);
     await task.until(what, compare, REQUEST_MS);
     if (areEqual || (kind === undefined ? oracle.isNamed : oracle.told.has(kind))) return true;
-    if (areEqual === false && limit !== undefined) oracle.meet(limit);
-    return areEqual === false && limit !== undefined;
+    const met = areEqual === false ? limit() : undefined;
+    if (met !== undefined) oracle.meet(met);
+    return met !== undefined;
   });
   return areEqual === true;
 }

@@ -32,7 +32,9 @@ export async function split(task: Task): Promise<void> {
   unfit?.drifts.pop();
   unfit?.end("kill");
   if (changesMind && unfit === undefined && task.joined.length > 2) await overrule(task);
-  await mend(task, { unfit, isSilent: !changesOutcomes || changesMind });
+  // A member compares only the outcomes since its start.
+  const haveRestarted = () => world.members.every(({ storedAt }) => storedAt >= first);
+  await mend(task, { unfit, isSilent: () => !changesOutcomes || changesMind || haveRestarted() });
   task.pickMember().end("kill");
   world.probe("splits mended");
 }
