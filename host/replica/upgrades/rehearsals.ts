@@ -4,7 +4,8 @@
  *   untried    the next request runs the migration
  *   passed     later commands do not void that, or members that differ in speed would never have passed at the same time
  *   failed     requests fail at once until a time, because commands may repair the data
- *   given up   the migration passes its rehearsal, and fails at its activation. This program rehearses no more
+ *   given up   the migration passes its rehearsal, and fails at its activation. This program rehearses no more,
+ *              unless the version becomes active because the migration has passed on a peer
  */
 
 import { invariant } from "../../base/invariant.js";
@@ -45,7 +46,7 @@ type State =
   | { readonly name: "untried" }
   | Passed
   | { readonly name: "failed"; readonly until: number }
-  | { readonly name: "given up" };
+  | { readonly name: "given up"; readonly version: number };
 
 export interface RehearsalsOptions {
   /** Compares this member with its peers once more, and resolves with whether it knows of no difference. */
@@ -79,7 +80,11 @@ export class Rehearsals {
 
   get isBackingOff(): boolean {
     const [state, now] = [this.#state, this.#context.runtime.now()];
-    return state.name === "given up" || (state.name === "failed" && now < state.until);
+    return this.#hasGivenUp || (state.name === "failed" && now < state.until);
+  }
+
+  get #hasGivenUp(): boolean {
+    return this.#state.name === "given up" && this.#state.version > this.#context.interpreter.versions.version;
   }
 
   /** Frees the copy of a state that has changed since. */
@@ -104,7 +109,7 @@ export class Rehearsals {
     const hasOtherData = state.name === "passed" && state.changedAt !== this.#context.interpreter.changedAt;
     if (hasOtherData && ++this.#failedActivations < MAX_FAILED_ACTIVATIONS) this.#backOff();
     // Without a rehearsal, the failure may be that of an earlier bundle, which this program corrects.
-    else if (state.name === "passed") this.#enter({ name: "given up" });
+    else if (state.name === "passed") this.#enter({ name: "given up", version: state.version });
     this.#savepoint = undefined;
     // Each failed activation is news, even with the same error.
     this.#context.notices.clear("migration");
@@ -138,10 +143,7 @@ export class Rehearsals {
   }
 
   #enter(next: State): void {
-    invariant(
-      this.#state.name !== "given up" || next.name === "given up",
-      "a program that has given up rehearses no more",
-    );
+    invariant(!this.#hasGivenUp || next.name === "given up", "a program that has given up rehearses no more");
     this.#state = next;
   }
 

@@ -231,11 +231,9 @@ export class Upgrades implements LeaderDuties {
   }
 
   #canActivate(): boolean {
-    const { active } = this.#context.interpreter.versions;
-    if (supports(active, this.#release)) return false;
+    if (supports(this.#context.interpreter.versions.active, this.#release)) return false;
     const isBackingOff = this.#options.monitor.statuses().some(([, status]) => status?.cannotMigrate === true);
-    if (isBackingOff && this.#release.version !== active.version) return false;
-    return !this.#isBarred(this.#release) && this.#awaited(this.#release).length === 0;
+    return !isBackingOff && !this.#isBarred(this.#release) && this.#awaited(this.#release).length === 0;
   }
 
   /** Whether members are known to differ. After the activation of a version, they could not go back to the program that is right. */

@@ -34,9 +34,10 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
   },
   {
     ...UPGRADES,
-    name: "overlap-activation-of-commands-awaits-a-migration",
-    rule: "A failed migration bars only the activation of another version.",
-    text: " && this.#release.version !== active.version",
+    name: "overlap-activation-awaits-a-settled-migration",
+    rule: "A migration that a member has given up bars nothing once its version is active.",
+    file: REHEARSALS.file,
+    text: " && this.#state.version > this.#context.interpreter.versions.version",
     instead: "",
   },
   {
@@ -106,8 +107,8 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...REHEARSALS,
     name: "overlap-corrected-bundle-gives-up",
     rule: "The failed migration of an earlier bundle does not bar the member's own.",
-    text: 'else if (state.name === "passed")',
-    instead: "else",
+    text: 'else if (state.name === "passed") this.#enter({ name: "given up", version: state.version });',
+    instead: 'else this.#enter({ name: "given up", version: this.#context.machine.version });',
     title: "come back with the 'corrected' bundle",
   },
   {

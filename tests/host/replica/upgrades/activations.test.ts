@@ -135,6 +135,20 @@ it("a member that has copied the result of its failed migration does not hold up
   expect(await cluster.command(1, "add", "later")).toBe("later");
 });
 
+it("a member that has copied the result of its failed migration does not hold up the next version", async () => {
+  const cluster = new Copies(3);
+  const previous = upgradeOf(cluster, (id) => id !== 3);
+  const next = cluster.shop({ version: 3, previous, migrate() {} });
+  await cluster.found(cluster.shop());
+  await cluster.roll(next, 3);
+  await cluster.roll(previous, 1, 2);
+  if ((await cluster.leader()).id === 3) await cluster.settle(cluster.member(3).node.transfer(1));
+  await cluster.until(() => cluster.told.includes("member 3 takes the state") && !cluster.versions.includes(1));
+  await cluster.roll(next, 1, 2);
+  await cluster.sleep(3000);
+  expect(cluster.versions).toEqual([3, 3, 3]);
+});
+
 it("a copied state outlasts its source, although its first snapshot has failed", async () => {
   const cluster = new Copies(2);
   const commands = { add: (lines: string[], line: string) => lines.push(line) };
