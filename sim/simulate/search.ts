@@ -35,7 +35,8 @@ const MIN_SQLITE_COMMANDS_IF_CUT_SHORT = 2000;
 /** With an upgrade, most time goes to comparisons, so a usual search has fewer commands by this factor. */
 const UPGRADE_SLOWDOWN = 4;
 const CUT_SHORT =
-  "the search was too short, because its limit of CPU time ended it. A faster computer tries more calls, and may find more bugs. Make the commands and invariants faster and the state smaller, or set the option seconds";
+  "the search was too short, because its limit of CPU time ended it. A faster computer tries more calls, and may " +
+  "find more bugs. Make the commands and invariants faster and the state smaller, or set the option seconds";
 
 /** The limits that the user has given. */
 export interface Limits {

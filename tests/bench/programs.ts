@@ -8,7 +8,9 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Where the programs are built. */
 export const BUILT = `${ROOT}build/bench`;
 const NEWEST_DRIVER = `${ROOT}build/runtimes-newest/node_modules/better-sqlite3`;
-/** Installed for the tests in tests/runtimes/. The newest release is the starter's, and runs on any Node from 22.14 on. */
+/**
+ * Installed for the tests in tests/runtimes/. The newest release is the starter's, and runs on any Node from 22.14 on.
+ */
 export const SQLITE_DRIVER =
   Number(process.versions["napi"]) >= 10 && existsSync(NEWEST_DRIVER)
     ? NEWEST_DRIVER

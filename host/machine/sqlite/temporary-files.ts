@@ -1,9 +1,9 @@
 /**
- * Finds room for SQLite's temporary files: the journals of savepoints, large sorts and the copy that VACUUM makes. Each can be as large as the
- * database, which rules out `temp_store = MEMORY`.
+ * Finds room for SQLite's temporary files: the journals of savepoints, large sorts and the copy that VACUUM makes. Each
+ * can be as large as the database, which rules out `temp_store = MEMORY`.
  *
- * SQLite has one such directory for the whole process, so the program's own databases use it too. It stays the usual one, unless that is
- * read-only or small, as in many containers. It is then that of an open database.
+ * SQLite has one such directory for the whole process, so the program's own databases use it too. It stays the usual
+ * one, unless that is read-only or small, as in many containers. It is then that of an open database.
  */
 
 import { accessSync, constants, existsSync, statfsSync, statSync } from "node:fs";
@@ -20,7 +20,8 @@ const openDirectories = new Set<string>();
 
 /**
  * Moves SQLite's temporary files to the database's directory, if the usual one is read-only or small.
- * @returns whether the connection has lost temporary tables, views or triggers, which SQLite drops when the directory changes
+ * @returns whether the connection has lost temporary tables, views or triggers, which SQLite drops when the directory
+ * changes
  */
 export function claimTemporaryDirectory(db: Executable, path: string, databaseBytes: number): boolean {
   const directory = resolve(dirname(path));

@@ -1,6 +1,6 @@
 /**
- * Chooses the tests for `npm test -- --changed`. A test belongs to a file if it imports the file, names its path, stands
- * in the directory that mirrors it, or is listed for it in `AREAS`.
+ * Chooses the tests for `npm test -- --changed`. A test belongs to a file if it imports the file, names its path,
+ * stands in the directory that mirrors it, or is listed for it in `AREAS`.
  */
 
 import { execFileSync } from "node:child_process";
@@ -59,7 +59,8 @@ function git(root, ...args) {
 
 /**
  * The files that were edited, added or deleted since the branch left `base`, whether committed or not.
- * @param {string} [base] By default, the first of these that exists: the branch's upstream, `origin/HEAD`, `main`, `HEAD`.
+ * @param {string} [base] By default, the first of these that exists: the branch's upstream, `origin/HEAD`, `main`,
+ * `HEAD`.
  */
 export function changedFiles(base, root = ROOT) {
   const candidates = base === undefined ? ["@{upstream}", "origin/HEAD", "main", "HEAD"] : [base];
@@ -76,8 +77,8 @@ export function changedFiles(base, root = ROOT) {
 }
 
 /**
- * For each test file and each module that it loads, the paths that it imports or, below tests/, names. esbuild finds the
- * imports in seconds, whereas `vitest related` first transforms every module, and knows only one suite.
+ * For each test file and each module that it loads, the paths that it imports or, below tests/, names. esbuild finds
+ * the imports in seconds, whereas `vitest related` first transforms every module, and knows only one suite.
  */
 async function dependencyGraph(root = ROOT) {
   const { build } = await import("esbuild");

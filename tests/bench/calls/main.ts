@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- --calls`: the CPU time of single calls, `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is
- * three durable processes. `--costs` stops after the first table. `--starter` measures the starter's commands and queries instead.
+ * `npm run bench -- --calls`: the CPU time of single calls, `connect` beside the server's HTTP writes, and the cost of
+ * watchers. Each cluster is three durable processes. `--costs` stops after the first table. `--starter` measures the
+ * starter's commands and queries instead.
  */
 
 import { existsSync } from "node:fs";

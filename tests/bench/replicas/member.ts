@@ -1,7 +1,7 @@
 /**
- * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite", "starter" or "node", the id, a directory, and the
- * three addresses. It answers each line of its input. The members in peers/ answer the first three. "bytes URL" and "starter URL" take the
- * library from that URL.
+ * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite", "starter" or "node", the id, a
+ * directory, and the three addresses. It answers each line of its input. The members in peers/ answer the first three.
+ * "bytes URL" and "starter URL" take the library from that URL.
  *
  *   role          "leader", "follower" or "none"
  *   cpu           the CPU time of the process so far, in microseconds

@@ -1,4 +1,7 @@
-/** A machine in the starter's style: strict and atomic SQLite, checked inputs, statements that each call prepares, and `authorize`. */
+/**
+ * A machine in the starter's style: strict and atomic SQLite, checked inputs, statements that each call prepares, and
+ * `authorize`.
+ */
 
 import { once } from "node:events";
 import { createServer } from "node:http";

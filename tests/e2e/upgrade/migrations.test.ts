@@ -1,4 +1,7 @@
-/** Members of the previous release beside those of this one, with a list of `migrations` whose result depends on foreign keys. */
+/**
+ * Members of the previous release beside those of this one, with a list of `migrations` whose result depends on foreign
+ * keys.
+ */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";

@@ -25,7 +25,8 @@ export function checkDrops(db: Queryable, sql: string): void {
     if (child === undefined || !hasForeignKeys(db) || selectValue(db, `SELECT 1 FROM "${table}"`) === undefined)
       continue;
     throw new Error(
-      `DROP TABLE ${table} would change the rows of ${child}, because only a migration can turn foreign keys off: ${REBUILD_HINT}`,
+      `DROP TABLE ${table} would change the rows of ${child}, because only a migration can turn foreign keys off: ` +
+        REBUILD_HINT,
     );
   }
 }

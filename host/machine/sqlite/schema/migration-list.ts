@@ -62,7 +62,10 @@ export function runMigrations(db: Executable, list: readonly Required<Migration>
   }
 }
 
-/** Whether the migrations after a version may have another result if they run as one script, which in a new database has foreign keys on. */
+/**
+ * Whether the migrations after a version may have another result if they run as one script, which in a new database has
+ * foreign keys on.
+ */
 export function needsSteps(list: readonly Required<Migration>[], fromVersion: number): boolean {
   if (!list.some(({ sql }) => MAY_INTERACT.test(sql))) return false;
   return list.length - fromVersion > 1 || (fromVersion === 0 && list.some(({ sql }) => requiresKeysOff(sql)));

@@ -1,6 +1,7 @@
 /**
- * An orphan is a row whose foreign key refers to no row. A migration must add none, but an adopted database may have some already.
- * Orphans are told apart by the key that they refer to, because a rebuild of their table changes their rowids.
+ * An orphan is a row whose foreign key refers to no row. A migration must add none, but an adopted database may have
+ * some already. Orphans are told apart by the key that they refer to, because a rebuild of their table changes their
+ * rowids.
  */
 
 import { isStoreFailure } from "../../store-errors.js";
@@ -21,8 +22,8 @@ export interface Orphans {
 type KeyColumn = Record<"table" | "from" | "on_update" | "on_delete", string>;
 
 const HINT =
-  "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
-  "dependent rows yourself";
+  "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: " +
+  "change the dependent rows yourself";
 
 /** The error for rows that refer to a missing row. `script` is the number of the script at fault; 0 if unknown. */
 export function orphanError({ hasAction, parent, table }: Orphans, needsKeysOff: boolean, script: number): Error {
@@ -54,7 +55,10 @@ export class OrphanCheck {
     return this.#tables.some((table) => table.toLowerCase() === name.toLowerCase());
   }
 
-  /** The keys that the parent tables of the orphans have now. Leaves out tables that were created since `earlier`, unless one may be renamed. */
+  /**
+   * The keys that the parent tables of the orphans have now. Leaves out tables that were created since `earlier`,
+   * unless one may be renamed.
+   */
   readParentKeys(earlier: OrphanCheck): string {
     const mayBeRenamed = earlier.#tables.some((table) => !this.hasTable(table));
     const parents = new Set(this.#orphans.map(({ parent }) => parent));

@@ -1,9 +1,10 @@
 /**
- * Runs several scripts of the option `migrations` with the result that each has as a migration of its own (migration.ts).
+ * Runs several scripts of the option `migrations` with the result that each has as a migration of its own
+ * (migration.ts).
  *
- * A transaction has one setting of foreign keys. With the keys off, it is enough to look for orphans after each script. If a script
- * needs them on, the other scripts may share its transaction only as long as the keys do nothing in them. Otherwise the list must be
- * split: an existing database refuses it, and a new one takes several transactions.
+ * A transaction has one setting of foreign keys. With the keys off, it is enough to look for orphans after each script.
+ * If a script needs them on, the other scripts may share its transaction only as long as the keys do nothing in them.
+ * Otherwise the list must be split: an existing database refuses it, and a new one takes several transactions.
  */
 
 import { describeError } from "../../../base/fs-errors.js";
@@ -14,7 +15,10 @@ import { outline, splitScript } from "../sql-text.js";
 import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./foreign-keys.js";
 import { OrphanCheck, orphanError } from "./orphans.js";
 
-/** By the application's connection, the scripts of its open transaction. Without an entry, all pending scripts run as one, as in 1.0.0. */
+/**
+ * By the application's connection, the scripts of its open transaction. Without an entry, all pending scripts run as
+ * one, as in 1.0.0.
+ */
 export const runningScripts = new WeakMap<object, Scripts>();
 
 /** The migration scripts of one transaction. Their numbers begin at 1. */
@@ -22,7 +26,9 @@ export class Scripts {
   /** The number of the script that has begun last; 0 before the first. */
   current = 0;
   needsKeysOff = false;
-  /** The orphans from before the current script; undefined unless this is a migration of a database with foreign keys. */
+  /**
+   * The orphans from before the current script; undefined unless this is a migration of a database with foreign keys.
+   */
   check: OrphanCheck | undefined;
   /** The number of the last script that can share this transaction, once a later one was refused. */
   splitAfter: number | undefined;
@@ -68,15 +74,16 @@ export class Scripts {
     } else if (this.needsKeysOff || !this.#runsWithoutKeys(sql, exec)) {
       this.splitAfter = Math.max(number, cascading) - 1;
       throw new Error(
-        `migration ${cascading} relies on ON DELETE or ON UPDATE of a foreign key, so it cannot share a transaction with migration ` +
-          `${number}: deploy a release whose list ends with migration ${this.splitAfter} first`,
+        `migration ${cascading} relies on ON DELETE or ON UPDATE of a foreign key, so it cannot share a transaction ` +
+          `with migration ${number}: deploy a release whose list ends with migration ${this.splitAfter} first`,
       );
     }
   }
 
   /**
-   * Checks the current script for orphans. If they rule it out as a release of its own, it may have shared a release of 1.0.0 with the
-   * next script, which removes them. That script must leave the parents' keys alone, or a new row could inherit a deleted row's dependents.
+   * Checks the current script for orphans. If they rule it out as a release of its own, it may have shared a release of
+   * 1.0.0 with the next script, which removes them. That script must leave the parents' keys alone, or a new row could
+   * inherit a deleted row's dependents.
    * @returns whether the next script has run
    */
   #endScript(runNext: () => void): boolean {
@@ -99,7 +106,8 @@ export class Scripts {
   }
 
   /**
-   * Runs a script, although foreign keys are on. `total_changes()` counts the rows that their actions change, and `changes()` does not.
+   * Runs a script, although foreign keys are on. `total_changes()` counts the rows that their actions change, and
+   * `changes()` does not.
    * @returns false if the keys may have had an effect
    */
   #runsWithoutKeys(sql: string, exec: (sql: string) => void): boolean {
@@ -118,9 +126,11 @@ export class Scripts {
 }
 
 /**
- * Fills a new database, in as many transactions as its scripts need. The first transaction runs no script, and only finds the first one.
- * Unless that script needs the keys off, it is a command, because a cluster that began with it has run it as `initial`.
- * @param isTrial whether each script must pass as a migration. Otherwise, one that fails there gets foreign keys, as in 1.0.0
+ * Fills a new database, in as many transactions as its scripts need. The first transaction runs no script, and only
+ * finds the first one. Unless that script needs the keys off, it is a command, because a cluster that began with it has
+ * run it as `initial`.
+ * @param isTrial whether each script must pass as a migration. Otherwise, one that fails there gets foreign keys, as in
+ * 1.0.0
  */
 export async function bootstrap(
   db: Executable,

@@ -1,4 +1,6 @@
-/** A list of `migrations` gives one database, whichever route leads to it. The measure is one release for each script. */
+/**
+ * A list of `migrations` gives one database, whichever route leads to it. The measure is one release for each script.
+ */
 
 import { join } from "node:path";
 import fc from "fast-check";

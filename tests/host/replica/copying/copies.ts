@@ -25,7 +25,9 @@ export class Copies extends Deployment {
     return sleep(this.runtime, ms);
   }
 
-  /** Founds the cluster, adds the line "first", and restarts all members, whose log may then have run with other code. */
+  /**
+   * Founds the cluster, adds the line "first", and restarts all members, whose log may then have run with other code.
+   */
   async found(machine: Machine, next = machine, more?: Parameters<Deployment["startAll"]>[1]): Promise<void> {
     await this.startAll(machine);
     await this.command(1, "add", "first");
