@@ -31,7 +31,7 @@ const RETRY_MS = 50;
 /** The longest delay of Node's timers. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** The limits on how long a call in a cluster of boards waits. */
+/** The limits on how long a call waits in a cluster with microcontrollers. */
 export interface BoardCallOptions {
   /** How long the call may wait, in ms. Default: five election timeouts or five seconds, as on a board. */
   readonly timeout?: number | undefined;

@@ -18,7 +18,7 @@ export interface CommandName {
   readonly sequence: number;
 }
 
-/** The result of an entry. */
+/** The result of applying an entry of the log. */
 interface Outcome {
   readonly executed: boolean;
   readonly response: string;

@@ -47,7 +47,7 @@ export function blankState(): MutableState {
   };
 }
 
-/** Updates a state from the Node that lies at `node` (in bytes) of the words. */
+/** Reads a node's state from the core's memory, `words`, in which its struct lies at the byte offset `node`. */
 export function readState(words: Int32Array, node: number, state: MutableState): void {
   const start = node >>> 2;
   state.role = u32(words, start + (Layout.role >> 2));

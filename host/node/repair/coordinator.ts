@@ -29,7 +29,7 @@ export interface NodeHealth {
   readonly isDamaged: boolean;
   /** Whether the node waits for entries of which no member has a copy. */
   readonly hasLostEntries: boolean;
-  /** How often damage was found. */
+  /** How often this node has found damage in its log or snapshots since its start. */
   readonly damageFound: number;
   /** How often damage was repaired. */
   readonly repairs: number;

@@ -74,7 +74,7 @@ export class Scheduler {
   /** The value by which this scheduler recognizes the entry that opens its session. */
   readonly #nonce: string;
   readonly #throttle: Throttle;
-  /** The time at which each timer is due, by command. */
+  /** By the name of the command that a timer runs, the cluster's time at which it is due, in ms since 1970. */
   readonly #times = new Map<string, number>();
   readonly #backoffs = new Map<string, Backoff>();
   readonly #backlogs = new Map<string, Backlog>();

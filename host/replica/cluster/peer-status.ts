@@ -73,7 +73,7 @@ export interface OutcomeRange {
 
 export interface Poll {
   readonly status: ProgramStatus;
-  /** The outcomes that the sender wants to compare. */
+  /** The commands whose outcomes the sender wants to compare with the receiver's; undefined if there are none. */
   readonly range?: OutcomeRange | undefined;
   /** The index of the first entry that the sender has never applied. */
   readonly next: number;

@@ -122,7 +122,7 @@ export class PodMembership {
     }
   }
 
-  /** Ends the rounds. */
+  /** Stops keeping the cluster's members in step with the pods. */
   stop(): void {
     this.#end.abort();
   }

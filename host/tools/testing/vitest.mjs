@@ -86,6 +86,7 @@ function temporaryRoot() {
 }
 
 /**
+ * Runs vitest on one tier of the tests, and counts those that have passed, failed or were skipped.
  * @param {Tier} tier
  * @param {readonly string[]} args
  * @returns {Promise<Tally>}

@@ -89,7 +89,7 @@ export class Player {
     return () => this.#listeners.delete(listener);
   }
 
-  /** The current point. At the end of a live run it has no position, because that may have moved already. */
+  /** The moment that the page shows. While a live run plays at its end, the position is left out, as the end moves. */
   get cursor(): Cursor {
     const { branch, isPlaying, scene } = this.state;
     const isGoingOn = isPlaying && this.#goesOn && scene?.position === scene?.length;

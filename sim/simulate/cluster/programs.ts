@@ -17,7 +17,7 @@ const MICROSECONDS = 1000;
 /** A run goes on for programs that sleep long, until they have woken this many times. */
 const MAX_LONG_SLEEPS = 12;
 const MAX_DURATION = 130_000;
-/** The ms for which the cluster runs between two skips of the programs' idle time. */
+/** The virtual ms for which the cluster runs before time may jump ahead, while all simulated callers sleep. */
 const SKIP_INTERVAL = 100;
 /** The longest sleep that is skipped, in ms. A longer one is meant to last for ever. */
 const MAX_SKIP = 31 * 864e5;
