@@ -89,7 +89,7 @@ it.each(["passed", "copied"])("the only member that has %s a migration leaves on
     throw new Error("a service has timed out");
   };
   const previous = cluster.shop();
-  const commands = { ...previous.commands, append: previous.commands.add };
+  const commands = { ...previous.commands, append: previous.commands["add"] };
   await cluster.found(previous, cluster.shop({ version: 2, previous, migrate, commands }));
   await cluster.until(() => failures === 2);
   const leader = await cluster.leader();
