@@ -34,7 +34,8 @@ const ABOUT_REPLICAS =
   "The workers share 60 minutes. [The simulators](../reference/simulators.md#replicas) describes the tasks, the " +
   "disturbances and the rules, and " +
   "[what the world leaves out](../reference/simulators.md#what-the-world-leaves-out). " +
-  "The lines that begin with `limit` count how often a run has met a documented limit.";
+  "The lines that begin with `limit` count how often a run has met a documented limit. Counters that stayed at 0, " +
+  "which belong to the other worlds, are left out.";
 
 /** The runs that are checked against the specification. */
 const TRACES = [
@@ -102,7 +103,7 @@ export const PIECES = [
     produce: async ({ jobs, run, scratch }) => {
       const flags = `--host --replicas --campaign --minutes ${60 / Number(jobs)} --verbose --jobs ${jobs}`.split(" ");
       const report = await run("replicas", [CLI, "sim", ...flags, "--seed", "1", "--out", `${scratch}/failures`]);
-      return `${ABOUT_REPLICAS}\n\n${block(report)}`;
+      return `${ABOUT_REPLICAS}\n\n${block(report.replace(/^ {2}.* 0\n/gm, ""))}`;
     },
   },
   {
