@@ -12,6 +12,7 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { appliedFromLog } from "../cluster/store-position.js";
@@ -99,17 +100,25 @@ export class EarlierPrograms {
 
   /** Whether no peer is known to have this member's state. A member becomes a voter before it has its copy. */
   async hasOnlyState(): Promise<boolean> {
-    const { interpreter, peers, record, standing } = this.context;
-    // A migration may still fail on a peer that has not got past it. Without this member, the peers would cancel it.
-    const { failedActivations = {}, migratedAt = 0 } = record.facts;
+    const { interpreter, peers, standing } = this.context;
+    if (interpreter.versions.version === 0 || standing().sendsState === "never") return false;
+    const index = this.#lastMigration;
+    const canStandIn = (peer: NodeId) => {
+      const status = this.monitor.statusOf(peer);
+      return hasState(status) && (status?.stateIndex ?? index) >= index && !isResyncPending(this.context, peer);
+    };
+    if (!peers().some(canStandIn)) await this.monitor.round();
+    return !peers().some(canStandIn);
+  }
+
+  /**
+   * The index of the last migration that this member has passed, or whose result it has copied. It may still fail on
+   * a peer that has not got past it, and without this member, the peers would then cancel it.
+   */
+  get #lastMigration(): number {
+    const { failedActivations = {}, migratedAt = 0 } = this.context.record.facts;
     const copied = Object.entries(failedActivations).flatMap(([at, result]) => (result === "stands" ? Number(at) : []));
-    const index = Math.max(migratedAt, ...copied);
-    const isCopy = (status: ProgramStatus | undefined) => hasState(status) && (status?.stateIndex ?? index) >= index;
-    const isShared = () =>
-      peers().some((peer) => isCopy(this.monitor.statusOf(peer)) && !isResyncPending(this.context, peer));
-    if (interpreter.versions.version === 0 || standing().sendsState === "never" || isShared()) return false;
-    await this.monitor.round();
-    return !isShared();
+    return Math.max(migratedAt, ...copied);
   }
 
   /** Takes a peer's state in place of the log before that peer's last restart. Never gives up while a peer has one. */
