@@ -143,10 +143,10 @@ export class FailedActivations implements PeerSubscriber {
         return false;
       }
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
-      if (awaited.length === 0 && !knowsMembers) continue;
-      if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
+      if (awaited.length === 0 && knowsMembers)
+        return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
-      const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;
+      const message = `${reasonOf(error)}. ${describeWait(awaited)}`;
       notices.once({ kind: "upgrade-waits", message }, `activation ${error.index} ${awaited}`);
     }
     return false;
@@ -156,4 +156,14 @@ export class FailedActivations implements PeerSubscriber {
     const { record } = this.context;
     return record.update({ failedActivations: { ...record.facts.failedActivations, [index]: failure } });
   }
+}
+
+/** Says why a failed activation is not yet cancelled. `awaited` has the members whose result is unknown. */
+function describeWait(awaited: readonly NodeId[]): string {
+  if (awaited.length === 0)
+    return "Commands wait until a change of the members is committed: start the members that are down";
+  return (
+    `Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: ` +
+    "if it had passed, the commands that it has acknowledged since then run under the old version"
+  );
 }

@@ -70,6 +70,7 @@ it("no member cancels an activation because of a removal that is not committed",
     from === leader.id && leader.node.status.changePending && !Buffer.from(bytes).includes("standing");
   leader.node.removeMember(passed).catch(() => undefined);
   await cluster.until(() => !leader.isLeader);
+  expect(cluster.told).toContain("Commands wait until a change of the members is committed");
   cluster.isolated.add(leader.id).delete(passed);
   await cluster.leader();
   await cluster.sleep(1000);

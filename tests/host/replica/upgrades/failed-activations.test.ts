@@ -182,6 +182,7 @@ function agreementOf(node: object, peers: () => number[], poll: (peer: number) =
     peers,
     interpreter: { skipActivation: () => expect.unreachable() },
     runtime: { now: () => 0, after },
+    electionTimeout: 1000,
     signal: new AbortController().signal,
   };
   const error = new ActivationError(7, new MigrationError("list", 2, "a bad item"));
