@@ -107,19 +107,21 @@ async function buildAndCheck(entry: string, flags: Flags) {
   const { allow = [], external = [], include = [] } = flags;
   const attempt = async (moved: readonly string[]) => {
     const build = await buildBundle({ entry, include, external: [...external, ...moved] });
-    let report = await check(build, entry, flags, true);
-    if (/could not be cloned/.test(JSON.stringify(report))) report = await check(build, entry, flags, false);
+    let report = await check(build, entry, flags, "watched");
+    // `structuredClone(process.env)` throws for the proxy that watches the environment.
+    if (failureOf(report)?.includes("could not be cloned")) report = await check(build, entry, flags, "plain");
     return { build, report, movedOutside: "failure" in report ? [] : moved };
   };
   const first = await attempt([]);
   const suspects = suspectsOf(first.build).filter((name) => !allow.includes(name));
-  if (hasPassed(first.report) || suspects.length === 0) return first;
+  if (failureOf(first.report) === undefined || suspects.length === 0) return first;
   const second = await attempt(suspects);
   return "openFailure" in first.report && "openFailure" in second.report ? first : second;
 }
 
-function hasPassed(report: CheckReport): boolean {
-  return !("failure" in report || "openFailure" in report);
+/** Why the bundle has not loaded, or its database has not opened; undefined if the check has passed. */
+function failureOf(report: CheckReport): string | undefined {
+  return "failure" in report ? report.failure : report.openFailure;
 }
 
 /** Runs the bundle as a member will: from a copy outside the project, with the external packages of the project. */
@@ -127,7 +129,7 @@ async function check(
   { bundle, warnings }: Build,
   entry: string,
   { initial, out }: Flags,
-  watches: boolean,
+  environment: CheckRequest["environment"],
 ): Promise<CheckReport> {
   const temporary = makeTemporaryDirectory("bundle");
   // Such a bundle can only run within the project, and its warning says so.
@@ -137,7 +139,7 @@ async function check(
     application: dirname(realpathSync(entry)),
     scratch: initial ? temporary : undefined,
     report: join(temporary, "report.json"),
-    watches,
+    environment,
   };
   removeAtEnd(request.bundle);
   exportBundle(request.bundle, bundle);

@@ -25,8 +25,8 @@ export interface CheckRequest {
   readonly scratch: string | undefined;
   /** The file that receives the {@link CheckReport}. */
   readonly report: string;
-  /** Whether a proxy replaces `process.env`, to record the reads of unset variables. A proxy cannot be cloned. */
-  readonly watches: boolean;
+  /** With "watched", a proxy replaces `process.env`, and records the reads of unset variables. */
+  readonly environment: "watched" | "plain";
 }
 
 /** The result of checking a bundle. `openFailure` is why the database did not open here; on a member, it may. */
@@ -36,10 +36,11 @@ export type CheckReport =
 
 type Step = "opening the database" | "initial()";
 
-const { application, bundle, report, scratch, watches }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
+const request: CheckRequest = JSON.parse(process.argv.pop() ?? "");
+const { application, bundle, report, scratch } = request;
 const environment = process.env;
 const unsetReads = new Set<string>();
-let isEnvironmentCopied = !watches;
+let isEnvironmentCopied = request.environment === "plain";
 
 function finish(result: CheckReport): never {
   writeFileSync(report, JSON.stringify(result));
@@ -137,7 +138,7 @@ process.on("worker", (worker) => {
   workers.push(new Promise((resolve) => worker.once("online", resolve).once("exit", resolve)));
 });
 
-if (watches) watchEnvironment();
+if (request.environment === "watched") watchEnvironment();
 const result = await tryInitial(await loadBundle(bundle, { application }).catch(fail));
 // Node announces a new worker thread in a later tick.
 await new Promise(setImmediate);
