@@ -112,6 +112,7 @@ const REPLICA_PROBES: readonly string[] = [
   "disputed commands kept",
   "disputed commands dropped",
   "resyncs overruled",
+  "sources of resyncs replaced",
   "sessions evicted",
   "items of the outbox sent",
   "disturbed step: a piece of a copy",

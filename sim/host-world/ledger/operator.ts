@@ -42,6 +42,10 @@ export class LedgerOperator extends ReplicaOperator {
     return this.#tasks.size > 0;
   }
 
+  get hasOverlap(): boolean {
+    return this.#tasks.size > 1;
+  }
+
   /** Says which tasks have not ended; undefined if all have. */
   get pending(): string | undefined {
     const tasks = [...this.#tasks.keys()].map(({ name, waitsFor }) => `${name} waits for ${waitsFor}`);
@@ -141,7 +145,7 @@ export class LedgerOperator extends ReplicaOperator {
     this.#start(name, subjects, async (task) => {
       const run = async () => {
         if (!this.#isFounded || subjects.includes("addresses")) await this.#settled(task);
-        if (this.#tasks.size > 1) this.world.probe("tasks that overlap");
+        if (this.hasOverlap) this.world.probe("tasks that overlap");
         task.random = new Rng(seed);
         await work(task);
         await this.#settled(task);

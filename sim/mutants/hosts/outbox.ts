@@ -27,6 +27,14 @@ export const OUTBOX_MUTANTS: readonly HostMutant[] = [
     ...foundBy("is cut off"),
   },
   {
+    name: "outbox-sends-after-its-term",
+    rule: "An outbox begins no send after its leader's term has ended.",
+    file: OUTBOX,
+    text: "!mayBegin(id) || term.aborted",
+    instead: "!mayBegin(id)",
+    ...foundBy("whose term ends"),
+  },
+  {
     name: "outbox-sends-during-a-roll-out",
     rule: "Nothing is sent until its outcome can be recorded.",
     file: OUTBOX,

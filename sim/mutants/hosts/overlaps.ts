@@ -1,6 +1,7 @@
 /** Mutants of what replicas agree on outside the log, where that meets a crash, a change of members or another task. */
 
 import type { HostMutant } from "../mutant.js";
+import { FOUND_BY_REPLICAS } from "./replica.js";
 
 const RESYNC = { file: "host/replica/divergence/resync.ts", tests: ["tests/host/replica/divergence/resync.test.ts"] };
 const SKIPS = {
@@ -287,5 +288,37 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     text: "(member) => member === id || member === peer",
     instead: "() => true",
     title: "is named although a member that was removed",
+  },
+  {
+    ...FOUND_BY_REPLICAS,
+    name: "overlap-activation-ignores-a-silent-member",
+    rule: "A bundle or a new command is activated only when every member is known to have it.",
+    file: UPGRADES.file,
+    text: "status !== undefined &&\n      supports(",
+    instead: "status === undefined ||\n      supports(",
+  },
+  {
+    ...FOUND_BY_REPLICAS,
+    name: "overlap-resync-waits-for-a-replaced-source",
+    rule: "A member that waits for the source of a resync follows a later order with another source.",
+    file: RESYNC.file,
+    text: "this.#isPending && this.order.from === from,",
+    instead: "this.#isPending,",
+  },
+  {
+    ...FOUND_BY_REPLICAS,
+    name: "overlap-late-forward-crosses-terms",
+    rule: "A leader takes forwarded entries only in the term that their sender named.",
+    file: "host/replica/calls/forwarding.ts",
+    text: "node.term !== term",
+    instead: "node.term < term",
+  },
+  {
+    ...FOUND_BY_REPLICAS,
+    name: "overlap-healing-is-recorded-early",
+    rule: "The record says that a state is wrong until a new snapshot has replaced all files of that state.",
+    file: "host/replica/divergence/previous-guard.ts",
+    text: "while ((await this",
+    instead: "void record.update({ hasWrongState: undefined });\n    while ((await this",
   },
 ];

@@ -42,6 +42,7 @@ describe("a world of replicas", () => {
     ["move", {}, ["replicas moved", "clusters of replicas moved"]],
     ["mix-up", {}, ["mix-ups refused"]],
     ["split:10,kill,power,snapshot,drop", {}, ["split members stopped", "notice: resynced", "resyncs overruled"]],
+    ["split:10", {}, ["sources of resyncs replaced"]],
     ["skip,kill,power,partition", {}, ["wrong indexes refused", "retries of skipped commands refused"]],
     ["skip", {}, ["commands skipped on some members", "notice: skip-differs"]],
     ["clock:10", {}, ["notice: clock-ahead"]],

@@ -80,6 +80,9 @@ export class Application {
       if (job !== undefined && (!isLeader || term !== job.token)) job.deposedAt ??= milliseconds;
       if (job?.signal.aborted === false && this.#isLongAgo(host, job.deposedAt ?? milliseconds))
         this.#violate(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
+      const isSending = !isLeader && [...run.sending].some(({ aborted }) => !aborted);
+      if (isSending && this.#isLongAgo(host, job?.deposedAt ?? milliseconds))
+        this.#violate(run, "outbox", "goes on with a send after its term");
       if (!isLeader) continue;
       if (run.led?.term !== term) run.led = { term, index: oracle.lastIndex };
       const isPeer = ({ id }: LedgerHost) => id !== host.id && (replica.node.roles(id) & 1) !== 0;

@@ -114,7 +114,7 @@ export class Callers {
       if (!oracle.counts(call)) return;
       if (input !== item && ending === "ok") world.violate("keys", `the key ${key} is accepted for another input`);
       if (ending === "KeyLimitError" && results > 0) world.violate("keys", `the key ${key} is taken, and then refused`);
-      if (error?.message.includes("no longer has its outcome")) return this.#outcomeLost(host, error);
+      if (error?.message.includes("no longer has its outcome")) return this.#outcomeLost(host, item, error);
       if (ending === "ok") results++;
       if (input !== item || ending === "KeyLimitError" || ending === "CommandSkippedError") return;
       await world.sleep(random.below(CALL_MS));
@@ -122,12 +122,13 @@ export class Callers {
     }
   }
 
-  #outcomeLost({ id, oracle, up }: LedgerHost, { message }: Error): void {
+  #outcomeLost({ id, oracle, up }: LedgerHost, item: number, { message }: Error): void {
     const { settings } = this.world;
     const { copiedIndex = 0 } = up?.operations.parts.record.facts ?? {};
     if (mayLoseWrites(settings) && settings.replicas.isDurable)
       oracle.meet("a failure of the disk takes the outcome of a keyed command");
-    else if (copiedIndex > 0) oracle.meet("a crash just after a copy takes the outcome of a keyed command");
+    else if (oracle.itemsAt((index) => index <= copiedIndex).includes(item))
+      oracle.meet("a crash just after a copy takes the outcome of a keyed command");
     else this.world.violate("keys", `on member ${id}, ${message}`);
   }
 

@@ -79,7 +79,7 @@ export class Members {
         if (!(error instanceof StoppedError)) throw error;
       }
       // Unlike `leave()`, a removal does not wait until another member has a state.
-      if (world.members.some(hasState)) await world.leader()?.node.removeMember(id);
+      if (world.members.some(isEstablished)) await world.leader()?.node.removeMember(id);
     };
     if (!host.isLost) host.state = "leaving";
     task.report("membership", `member ${id} is removed`);
@@ -94,6 +94,6 @@ export class Members {
 }
 
 /** Whether a member is a founder, or has caught up after its join. */
-function hasState({ listed, up }: LedgerHost): boolean {
+function isEstablished({ listed, up }: LedgerHost): boolean {
   return listed !== undefined || up?.operations.parts.record.facts.joinedAt !== undefined;
 }

@@ -13,7 +13,7 @@ export async function split(task: Task): Promise<void> {
   const { callers, random, world } = task;
   const { oracle } = world;
   const drifting = task.joined.filter(() => random.oneIn(2));
-  const [changesOutcomes, isUpgraded, changesMind] = [random.oneIn(2), random.oneIn(3), random.oneIn(4)];
+  const [changesOutcomes, isUpgraded, changesMind] = [random.oneIn(2), random.oneIn(3), random.oneIn(2)];
   if (task.joined.length < 2) return;
   if (drifting.length === 0) drifting.push(task.pickMember());
   task.report("split", `members ${drifting.map(({ id }) => id).join(", ")} compute other values`);
@@ -31,7 +31,7 @@ export async function split(task: Task): Promise<void> {
   const [unfit] = isUpgraded ? drifting : [];
   unfit?.drifts.pop();
   unfit?.end("kill");
-  if (changesMind && unfit === undefined && task.joined.length > 2) await overrule(task);
+  if (changesMind && unfit === undefined && task.joined.length > 2) await random.pick([overrule, loseSource])(task);
   // A member compares only the outcomes since its start.
   const haveRestarted = () => world.members.every(({ storedAt }) => storedAt >= first);
   await mend(task, { unfit, isSilent: () => !changesOutcomes || changesMind || haveRestarted() });
@@ -61,4 +61,22 @@ async function overrule(task: Task): Promise<void> {
   if (wasStable() && completedSource(world.members) === lone.id)
     world.violate("resync", `the order for member ${lone.id} has overruled the later one for member ${source.id}`);
   world.probe("resyncs overruled");
+}
+
+/** Kills the source of a resync at once. While it stays down, the others must follow an order with another source. */
+async function loseSource(task: Task): Promise<void> {
+  const { world } = task;
+  const wasStable = world.operator.watchMembers();
+  const lost = task.pickMember();
+  const others = task.joined.filter((host) => host !== lost);
+  const source = task.random.pick(others);
+  if (!(await order(task, lost, source))) return;
+  lost.stayDown(Number.POSITIVE_INFINITY);
+  // Another task may need the lost member, and so may a majority.
+  const isDisturbed = () => !wasStable() || world.operator.hasOverlap || others.some(({ up }) => up === undefined);
+  const isDone = () => completedSource(others) === source.id;
+  if (await task.until("a later order", () => order(task, source, source), PATIENCE_MS))
+    await task.until("the end of a resync without the first source", () => isDisturbed() || isDone());
+  if (isDone()) world.probe("sources of resyncs replaced");
+  lost.stayDown(0);
 }

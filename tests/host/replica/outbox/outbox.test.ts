@@ -172,6 +172,19 @@ describe("an outbox", () => {
     expect(send).not.toHaveBeenCalled();
   });
 
+  it("sends nothing on a leader whose term ends just as its lead is confirmed", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, follower] = await cluster.startAll(office);
+    const send = vi.fn();
+    await cluster.settle(leader.commands.post([1]));
+    const { node } = running(leader);
+    const confirm = vi.spyOn(node, "read").mockImplementationOnce(() => node.transfer(follower.id));
+    leader.outbox({ ...NAMES, send });
+    await cluster.sleep(1000);
+    expect([confirm.mock.calls[0], follower.isLeader]).toEqual([["index"], true]);
+    expect(send).not.toHaveBeenCalled();
+  });
+
   it("sends nothing until all members have its commands", async () => {
     const cluster = new VirtualCluster(2);
     const [old, other] = await cluster.startAll(variant({ commands: { post: OFFICE.commands.post } }));
