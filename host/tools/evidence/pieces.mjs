@@ -34,8 +34,8 @@ const ABOUT_REPLICAS =
   "The workers share 60 minutes. [The simulators](../reference/simulators.md#replicas) describes the tasks, the " +
   "disturbances and the rules, and " +
   "[what the world leaves out](../reference/simulators.md#what-the-world-leaves-out). " +
-  "The lines that begin with `limit` count how often a run has met a documented limit. Counters that stayed at 0, " +
-  "which belong to the other worlds, are left out.";
+  "The lines that begin with `limit` count how often a run has met a documented limit. " +
+  "Counters that stayed at 0 are left out.";
 
 /** The runs that are checked against the specification. */
 const TRACES = [
