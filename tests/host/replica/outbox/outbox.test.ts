@@ -178,7 +178,7 @@ describe("an outbox", () => {
     const send = vi.fn();
     await cluster.settle(leader.commands.post([1]));
     const { node } = running(leader);
-    const confirm = vi.spyOn(node, "read").mockImplementationOnce(() => node.transfer(follower.id));
+    const confirm = vi.spyOn(node, "read").mockImplementationOnce(async () => void (await node.transfer(follower.id)));
     leader.outbox({ ...NAMES, send });
     await cluster.sleep(1000);
     expect([confirm.mock.calls[0], follower.isLeader]).toEqual([["index"], true]);
