@@ -53,7 +53,7 @@ it.for(["blocks", "fills the heap"])("a send that %s is turned off", { timeout: 
     await restart({ fault });
     await logged(/An ordinary kill can also cause/);
   }
-  const [, value] = await logged(/suspect is send\(\) of the outbox "unsent", .*: odd\.\s.*METALRAFT_SKIP=(\S+)\n/);
+  const [, value] = await logged(/suspect is send\(\) of the outbox "unsent", .*: odd\..*\s.*METALRAFT_SKIP=(\S+)\n/);
   await logged(/odd\. But other code may be the cause/);
   await restart({ fault, post: "later" }, { METALRAFT_SKIP: value });
   await logged(/(posted later.*){3}/s);
