@@ -33,7 +33,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   readonly driver = this.#findDriver();
   readonly canWait: boolean;
   override readonly realWork = this.driver === undefined ? new NoRealWork() : new RealWork();
-  readonly aims = new Aims(this, this.fork());
+  readonly aims: Aims = new Aims(this, this.fork());
   readonly callers = new Callers(this);
   override readonly operator: LedgerOperator = new LedgerOperator(this, this.callers);
   readonly goals = new Set<Goal>();
