@@ -31,10 +31,11 @@ export async function split(task: Task): Promise<void> {
   const [unfit] = isUpgraded ? drifting : [];
   unfit?.drifts.pop();
   unfit?.end("kill");
-  if (changesMind && unfit === undefined && task.joined.length > 2) await random.pick([overrule, loseSource])(task);
+  const ordersEarly = changesMind && unfit === undefined && task.joined.length > 2;
+  if (ordersEarly) await random.pick([overrule, loseSource])(task);
   // A member compares only the outcomes since its start.
   const haveRestarted = () => world.members.every(({ storedAt }) => storedAt >= first);
-  await mend(task, { unfit, isSilent: () => !changesOutcomes || changesMind || haveRestarted() });
+  await mend(task, { unfit, isSilent: () => !changesOutcomes || ordersEarly || haveRestarted() });
   task.pickMember().end("kill");
   world.probe("splits mended");
 }
