@@ -6,7 +6,8 @@
 import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
 import { refuseClosedCall } from "./closed-calls.js";
-import type { Executable, SqliteDatabase, Statement } from "./driver.js";
+import { type Executable, INDEX_TABLE, type SqliteDatabase, type Statement } from "./driver.js";
+import { otherWriterError } from "./failures.js";
 import { lateStatements, strayWriteNotice } from "./late-statements.js";
 import { BEGIN, COMMIT, KEYWORD, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { observeOpening } from "./opening.js";
@@ -25,6 +26,7 @@ const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE|pra
  */
 const NEUTRAL_METHODS = new Set(["constructor", "prepare", "exec", "pragma", "transaction", "location", "close"]);
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
+const READ_INDEX = `SELECT entry FROM ${INDEX_TABLE}`;
 
 export class Connection<Database extends SqliteDatabase> {
   /** The driver's own methods, for the store's statements. */
@@ -43,6 +45,8 @@ export class Connection<Database extends SqliteDatabase> {
   isTrackedFromStart = false;
   /** The database's directory, with a final separator. Empty unless the connection serves commands. */
   directory = "";
+  /** The applied index that this connection found at first, or wrote last. A higher one is another process's. */
+  ownIndex = Number.POSITIVE_INFINITY;
   readonly #prepared = new Map<string, Statement>();
   /** Recent SQL that has no keyword of transactions, so {@link nest} leaves it alone. */
   readonly #admitted = new Map<string, Sql>();
@@ -179,6 +183,18 @@ export class Connection<Database extends SqliteDatabase> {
     const statement = this.#statementOf(sql);
     if (statement.run === undefined) this.raw.exec(sql.replace("?", parameters.join()));
     else statement.run(...parameters);
+  }
+
+  /**
+   * Begins the transaction of one or more entries. A process that has lost its data directory may not know that yet.
+   * @throws if another process has applied entries, which would then be applied twice
+   */
+  begin(): void {
+    this.run("BEGIN IMMEDIATE");
+    const stored = Number(Object(this.#statementOf(READ_INDEX).get()).entry ?? 0);
+    if (stored <= Math.max(0, this.ownIndex)) return;
+    this.run("ROLLBACK");
+    throw otherWriterError(this.directory, stored);
   }
 
   readSchemaVersion(): number {

@@ -21,6 +21,14 @@ export function isFatalIfCaught(db: Queryable, error: unknown): boolean {
   return ["NOMEM", "IOERR", "CORRUPT", "NOTADB"].includes(failure);
 }
 
+/** The failure of a store whose database another process has advanced. It is never the outcome of an entry. */
+export function otherWriterError(directory: string, index: number): Error {
+  const message =
+    `another process has applied the entries up to ${index} to the database in ${directory}. Nothing is lost. ` +
+    "Make sure that only one member uses the directory, then start it again";
+  return markStoreError(Object.assign(new Error(message), { code: "SQLITE_BUSY" }));
+}
+
 /** Whether a table with AUTOINCREMENT has used its highest id, which SQLite reports like a full disk. */
 function hasRunOutOfRowids(db: Queryable): boolean {
   return (

@@ -103,6 +103,7 @@ export class TransactionScope implements Scope {
   #enter(): void {
     this.connection.run(SAVEPOINT);
     this.connection.run(STORE_INDEX, this.index);
+    if (this.kind !== "rehearsal") this.connection.ownIndex = this.index;
   }
 
   /** Begins a transaction again after a statement with ON CONFLICT ROLLBACK has ended it, as the command may go on. */
@@ -113,7 +114,7 @@ export class TransactionScope implements Scope {
     this.#checkLoss();
     if (this.failure !== undefined) throw this.failure;
     connection.closeIterators();
-    connection.run("BEGIN IMMEDIATE");
+    connection.begin();
     this.#enter();
   }
 

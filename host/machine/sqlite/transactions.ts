@@ -45,7 +45,9 @@ export class Transactions {
   constructor(
     private readonly connection: Connection<SqliteDatabase>,
     private readonly vacuumIfDue: () => void,
-  ) {}
+  ) {
+    connection.ownIndex = storedIndexOf(connection.raw);
+  }
 
   /** The commands that `apply` runs may share a transaction. All of them are committed when this resolves. */
   async batch<Result>(apply: () => Promise<Result>): Promise<Result> {
@@ -85,7 +87,7 @@ export class Transactions {
     const { connection } = this;
     try {
       this.#prepareWrite();
-      if (this.#uncommitted.length === 0) connection.run("BEGIN IMMEDIATE");
+      if (this.#uncommitted.length === 0) connection.begin();
       else this.#expectTransaction();
       this.#scope = new TransactionScope(connection, step.index, "command", () => this.#endEarly());
       await this.#scope.execute(step.apply);
@@ -137,7 +139,7 @@ export class Transactions {
   async #runAndCommit({ apply, index }: Step, kind: TransactionKind): Promise<void> {
     const { connection } = this;
     try {
-      connection.run("BEGIN IMMEDIATE");
+      connection.begin();
       this.#scope = new TransactionScope(connection, index, kind);
       await this.#scope.execute(apply);
       connection.run("COMMIT");

@@ -35,7 +35,7 @@ export async function migrate(
     scripts.begin(check);
     // Foreign keys decide whether some statements compile.
     connection.suspendCache();
-    connection.run("BEGIN IMMEDIATE");
+    connection.begin();
     await scope.execute(apply);
     const orphans = scripts.check?.findNew();
     if (orphans === undefined) return;

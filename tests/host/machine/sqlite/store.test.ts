@@ -50,6 +50,17 @@ it("a list of migrations must begin with those that have run", async () => {
 });
 
 describe("transactions", () => {
+  it.each(["batch", "command", "migration"] as const)("refuse a %s that another process has applied", async (kind) => {
+    const { file, outside, run, transactions } = await open();
+    const order = "INSERT INTO orders VALUES (1)";
+    const successor = await DatabaseFile.open(file.path, openDatabase, true);
+    onTestFinished(() => successor.close());
+    await successor.transactions.run(2, () => void successor.writer.db.exec(order));
+    const repeated = kind === "batch" ? transactions.batch(() => run(order)) : run(order, kind);
+    await expect(repeated).rejects.toThrow("another process has applied the entries up to 2");
+    expect([ordersIn(outside), storedIndexOf(outside)]).toEqual([2, 2]);
+  });
+
   it("commit a batch at its end, with its last index", async () => {
     const { outside, run, transactions } = await open();
     await transactions.batch(async () => {
