@@ -1,5 +1,6 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
+import { resolve } from "node:path";
 import { sleep } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { openBackup, writeBackup } from "../../member/backup-file.js";
@@ -45,7 +46,10 @@ export function startReplica<State, C, Q, Caller = unknown>(
     startIn,
     openWatchdog,
   };
-  return startOn(platform, machine as Machine, options) as Promise<never>;
+  // The program may change its working directory later. `startOn` checks the options.
+  const data: unknown = options?.data;
+  const located = typeof data === "string" && data !== "" ? { ...options, data: resolve(data) } : options;
+  return startOn(platform, machine as Machine, located) as Promise<never>;
 }
 
 async function openData(

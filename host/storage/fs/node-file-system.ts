@@ -30,26 +30,31 @@ const SYNCED = Promise.resolve();
 
 export class NodeFileSystem implements FileSystem {
   private readonly windowsSync = isWindows() ? new WindowsDirectorySync() : undefined;
+  /** The working directory at the first use of a relative path. The program may change it later. */
+  private base: string | undefined;
 
   constructor(private readonly waiting: LockWaiting = {}) {}
 
   async makeFolder(directory: string): Promise<void> {
-    const target = path.resolve(directory);
+    const target = path.resolve(this.locate(directory));
     // Each new directory is a name in its parent, and durable only together with that. Even an existing directory may
     // have been created by a process that was killed before it synced the parent.
-    const first = makeDirectories(target) ?? target;
-    for (let made = target; made.length >= first.length; made = path.dirname(made)) {
-      await this.syncFolder(path.dirname(made));
+    const first = makeDirectories(target);
+    for (let made = target; made.length >= (first ?? target).length; made = path.dirname(made)) {
+      await this.syncFolder(path.dirname(made)).catch((error: unknown) => {
+        // Under a parent that this user cannot read, somebody else has created the directory.
+        if (first !== undefined || !["EACCES", "EPERM"].includes(codeOf(error) ?? "")) throw error;
+      });
       if (made === path.dirname(made)) break;
     }
   }
 
   lock(directory: string): DirectoryLock {
-    return lockDirectory(directory);
+    return lockDirectory(this.locate(directory));
   }
 
   lockWhenFree(directory: string): Promise<DirectoryLock> {
-    return lockDirectoryWhenFree(directory, this.waiting);
+    return lockDirectoryWhenFree(this.locate(directory), this.waiting);
   }
 
   pause(): Promise<void> {
@@ -57,7 +62,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   prefetch(file: string, at: number, length: number): Promise<void> {
-    return prefetch(file, at, length);
+    return prefetch(this.locate(file), at, length);
   }
 
   lull(): Promise<void> {
@@ -65,26 +70,30 @@ export class NodeFileSystem implements FileSystem {
   }
 
   list(directory: string): string[] {
-    return fs.readdirSync(directory);
+    return fs.readdirSync(this.locate(directory));
   }
 
-  open(file: string, mode: OpenMode, { isNeverSynced = false }: OpenHints = {}): WalFile {
+  open(name: string, mode: OpenMode, { isNeverSynced = false }: OpenHints = {}): WalFile {
+    const file = this.locate(name);
     const writesThrough = mode === "update" && !isNeverSynced && isLocal(path.dirname(file));
     const flags = writesThrough ? WRITE_THROUGH : FLAGS[mode];
     return new NodeFile(fs.openSync(file, flags, PRIVATE_FILE), writesThrough);
   }
 
-  rename(from: string, to: string): void {
+  rename(oldName: string, newName: string): void {
+    const from = this.locate(oldName);
+    const to = this.locate(newName);
     if (isWindows()) renameOnWindows(from, to);
     else fs.renameSync(from, to);
     this.windowsSync?.renamed(to);
   }
 
   remove(file: string): Promise<void> {
-    return removeFile(file);
+    return removeFile(this.locate(file));
   }
 
-  async syncFolder(directory: string): Promise<void> {
+  async syncFolder(name: string): Promise<void> {
+    const directory = this.locate(name);
     if (this.windowsSync !== undefined) return this.windowsSync.sync(directory);
     const handle = await fs.promises.open(directory, "r");
     try {
@@ -92,6 +101,12 @@ export class NodeFileSystem implements FileSystem {
     } finally {
       await handle.close();
     }
+  }
+
+  private locate(name: string): string {
+    if (path.isAbsolute(name)) return name;
+    this.base ??= process.cwd();
+    return path.resolve(this.base, name);
   }
 }
 
