@@ -33,6 +33,8 @@ export interface Ending {
 
 /** Manages a connection until both hellos have been exchanged. */
 export interface ConnectionGreeter {
+  /** Whether this node's hello only asks for the peer's. The connection then ends after both. */
+  readonly isProbing?: boolean;
   /**
    * Called when the peer's hello has arrived.
    * @returns the owner of the connection from now on, or why the peer is refused
@@ -233,6 +235,10 @@ export class Connection implements Ranked {
       this.#end({ kind: "refused", reason: String(owner) }, () => this.#socket.destroySoon());
       return;
     }
+    if (this.#ownNumber === PROBE_NUMBER) {
+      this.#end(undefined);
+      return;
+    }
     this.#owner = owner;
     this.#peer = hello;
     this.#state = "open";
@@ -251,7 +257,7 @@ export class Connection implements Ranked {
   }
 
   #sayHello(): void {
-    const hello = this.#context.nextHello();
+    const hello = { ...this.#context.nextHello(), ...(this.#greeter.isProbing && { number: PROBE_NUMBER }) };
     this.#ownNumber = hello.number;
     this.#write(encodeFrame(FRAME_KIND.hello, encodeHello(hello)));
   }

@@ -25,6 +25,11 @@ import { crossed, takesOver } from "./tie-break.js";
 export class Link implements ConnectionGreeter, ConnectionOwner {
   /** The round trip of the last ping, in ms; undefined before the first. */
   roundTrip: number | undefined;
+  /**
+   * Whether another node has answered in the peer's place, such as its successor. That node would take each further
+   * attempt for a newer connection, and give up the one that it has. So this node probes until the peer answers.
+   */
+  isProbing = false;
   readonly #peer: NodeId;
   readonly #context: TcpContext;
   readonly #unused: () => void;
@@ -143,7 +148,10 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
   }
 
   greeted(hello: Hello): ConnectionOwner | string {
-    if (hello.sender === this.#peer) return this;
+    const isPeer = hello.sender === this.#peer;
+    if (isPeer && this.isProbing) this.#backoff.reset();
+    this.isProbing = !isPeer;
+    if (isPeer) return this;
     return `node ${hello.sender} answers there: check the addresses of the peers`;
   }
 

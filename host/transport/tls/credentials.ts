@@ -5,6 +5,7 @@
 
 import type { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
+import { resolve } from "node:path";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { TextError } from "../../base/text.js";
@@ -67,8 +68,10 @@ const OWN_VERSION = "TLSv1.3";
 export class Credentials implements CredentialSource {
   readonly #options: CredentialsOptions;
   #loaded: LoadedCredentials;
-  /** A fingerprint of the files, by which a change is detected. */
-  #stamp: string;
+  /** A fingerprint of the files, by which a change is detected. Undefined while they are refused. */
+  #stamp: string | undefined;
+  /** The fingerprint and the reason of the last refusal, which is reported once. */
+  #refusal: string | undefined;
   #lookFrom = performance.now() + LOOK_INTERVAL_MS;
   readonly #checks: CredentialCheck[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -78,14 +81,19 @@ export class Credentials implements CredentialSource {
   constructor(options: CredentialsOptions<PemInput>) {
     warnOfUnknownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
     const { ca, cert, key, onNotice } = options;
-    this.#options = {
+    const given = {
       ca: pemOrPath("tls.ca", ca),
       cert: cert === undefined ? undefined : pemOrPath("tls.cert", cert),
       key: key === undefined ? undefined : pemOrPath("tls.key", key),
+    };
+    this.#stamp = stampOf(given);
+    this.#loaded = load(given);
+    this.#options = {
+      ca: locate(given.ca),
+      cert: given.cert && locate(given.cert),
+      key: given.key && locate(given.key),
       onNotice,
     };
-    this.#stamp = stampOf(this.#options);
-    this.#loaded = load(this.#options);
   }
 
   addCheck(check: CredentialCheck): void {
@@ -139,12 +147,23 @@ export class Credentials implements CredentialSource {
 
   #use(loaded: LoadedCredentials): void {
     this.#loaded = loaded;
+    this.#refusal = undefined;
     this.#options.onNotice?.(`new connections use the new files beside ${namesOf(this.#options).cert}`, false);
   }
 
+  /** Refused files are tried again at each check: a new mode, or time alone, may make them usable. */
   #refuse(problem: string): void {
+    const refusal = `${this.#stamp} ${problem}`;
+    this.#stamp = undefined;
+    if (refusal === this.#refusal) return;
+    this.#refusal = refusal;
     this.#options.onNotice?.(`${problem}; what was there before stays in use`, true);
   }
+}
+
+/** Makes a file's name independent of the working directory, which the program may change before a renewal. */
+function locate(pemOrFile: string): string {
+  return isPem(pemOrFile) ? pemOrFile : resolve(pemOrFile);
 }
 
 /** The names for messages, which must never show PEM: a key may be in any field. */

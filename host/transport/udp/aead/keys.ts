@@ -6,6 +6,7 @@
 
 import { createHash } from "node:crypto";
 import { statSync } from "node:fs";
+import { resolve } from "node:path";
 import { TextError } from "../../../base/text.js";
 import { readTextFile } from "../../../base/text-file.js";
 import { TransportError } from "../../../traits/transport.js";
@@ -47,12 +48,14 @@ export class KeyFile implements KeySource {
   readonly #onNotice: (message: string, isRefused: boolean) => void;
   #keys: readonly ClusterKey[];
   #changed: number | undefined;
+  /** Why the file was refused. It is then read at each check, because a new mode may make it usable. */
+  #refusal: string | undefined;
   #lookFrom = performance.now() + LOOK_INTERVAL_MS;
 
   /** @throws {TransportError} that says what the file lacks */
   constructor(file: string, onNotice: (message: string, isRefused: boolean) => void = () => undefined) {
     expectPath("the key file", file, "write the key to a file, and give its name");
-    this.#file = file;
+    this.#file = resolve(file);
     this.#onNotice = onNotice;
     this.#changed = lastChange(file);
     this.#keys = readKeys(file);
@@ -63,13 +66,17 @@ export class KeyFile implements KeySource {
     if (now < this.#lookFrom) return this.#keys;
     this.#lookFrom = now + LOOK_INTERVAL_MS;
     const changed = lastChange(this.#file);
-    if (changed === this.#changed) return this.#keys;
+    const isSame = changed === this.#changed;
+    if (isSame && this.#refusal === undefined) return this.#keys;
     this.#changed = changed;
     try {
       this.#keys = readKeys(this.#file);
+      this.#refusal = undefined;
       this.#onNotice(`took the keys that are in ${this.#file} now`, false);
     } catch (error) {
       if (!(error instanceof TransportError)) throw error;
+      if (isSame && error.message === this.#refusal) return this.#keys;
+      this.#refusal = error.message;
       this.#onNotice(`${error.message}; the keys of before stay in use`, true);
     }
     return this.#keys;
