@@ -17,3 +17,10 @@ export function concatenated<Item>(...parts: readonly Iterable<Item>[]): Iterabl
   };
   return all;
 }
+
+/** The same sequence, whose first item is taken now. So a generator runs up to its first `yield` during this call. */
+export function primed<Item>(items: Iterable<Item>): IterableIterator<Item> {
+  const rest = concatenated(items);
+  const first = rest.next();
+  return first.done === true ? rest : concatenated([first.value], rest);
+}

@@ -12,6 +12,8 @@ const MAX_WAITING_BYTES = 64 << 20;
 export interface ApplierOptions<Result> {
   readonly machine: StateMachine<Result> & Partial<AppliesInSteps<Result>>;
   readonly slicer: TimeSlicer;
+  /** Resolves in a later tick. */
+  readonly nextTick: () => Promise<void>;
   /** Whether the node runs. */
   readonly running: () => boolean;
   /** Called just before the machine gets the command at this position. */
@@ -54,6 +56,10 @@ export class Applier<Result> {
     return this.#vacatedAt === undefined && (this.#current !== undefined || this.#waiting.length > 0);
   }
 
+  get #isCommandNext(): boolean {
+    return this.#waiting[this.#next]?.command !== undefined;
+  }
+
   /** Whether the machine's state is that after this entry of the core, and not an earlier or a later one. */
   isAt(applied: number): boolean {
     return !this.isBehind && applied >= this.#covered;
@@ -80,7 +86,9 @@ export class Applier<Result> {
     }
     this.#waiting.push({ command: new Uint8Array(command), position });
     this.#waitingBytes += command.length;
-    while (this.#waitingBytes > MAX_WAITING_BYTES && this.#hasWork) this.#step();
+    if (this.#waitingBytes <= MAX_WAITING_BYTES) return;
+    // This ends between two commands, for the readers that it has passed.
+    while ((this.#waitingBytes > MAX_WAITING_BYTES || this.#current !== undefined) && this.#hasWork) this.#step();
   }
 
   /** Runs something once the machine has applied all that the core has emitted so far. */
@@ -132,13 +140,16 @@ export class Applier<Result> {
   }
 
   async #continue(): Promise<void> {
-    const { onCaughtUp, onFailure, running, slicer } = this.#options;
+    const { nextTick, onCaughtUp, onFailure, running, slicer } = this.#options;
     this.#continues = true;
     try {
       while (this.#hasWork) {
         if (!slicer.hasTime()) await slicer.next();
         if (!running()) return;
+        const isRead = this.#current === undefined && !this.#isCommandNext;
         if (this.#hasWork) this.#step();
+        // The reader continues only after its `await`, and must not find half a command.
+        if (isRead && this.#isCommandNext) await nextTick();
       }
       onCaughtUp();
     } catch (error) {

@@ -135,6 +135,7 @@ export class Engine<Result> implements NodeContext {
     this.#applier = new Applier({
       machine: options.machine,
       slicer,
+      nextTick: () => yieldTick(runtime),
       running: () => this.running,
       onApplying: ({ index }) => this.repairs.comparison?.applying(index),
       onApplied: ({ index, term }, result) => {
@@ -683,6 +684,8 @@ export class Engine<Result> implements NodeContext {
       for (let now = begun, i = 0; i < FLUSHES_PER_TICK && status === StatusCode.MORE; i++, now = timers.now()) {
         if (now - begun >= TICK_MS) break;
         status = core.flush(now);
+        // The next flush may begin a command of several steps, of which the reader would see a part.
+        if (this.reads.hasResolved && "proceed" in this.#options.machine) break;
       }
     } catch (error) {
       this.#trapped(error);
@@ -717,7 +720,8 @@ export class Engine<Result> implements NodeContext {
   #checkDisk(): void {
     if (!this.disk.look()) return;
     const message = this.disk.isSilent
-      ? `the disk has made nothing durable for ${this.disk.waiting} ms and reports no error: this node is silent until it does`
+      ? `the disk has made nothing durable for ${this.disk.waiting} ms and reports no error: this node is silent until it does. ` +
+        "Either the disk hangs, or the program keeps all of Node's pool threads busy: then raise UV_THREADPOOL_SIZE"
       : "the disk works again, and so does this node";
     this.notice({ kind: "disk-hangs", message });
   }

@@ -10,7 +10,7 @@
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
 import { expectObject, isBytes } from "../base/checks.js";
-import { concatenated } from "../base/concatenated.js";
+import { concatenated, primed } from "../base/concatenated.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
@@ -105,7 +105,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionResp
     head.u8(SNAPSHOT_VERSION);
     head.u64(this.#logTime);
     const inner = this.#inner.snapshot();
-    const innerPieces = inner instanceof Uint8Array ? [inner] : inner;
+    const innerPieces = inner instanceof Uint8Array ? [inner] : primed(inner);
     return concatenated([head.finish()], this.#sessions.pieces(), this.#keys.pieces(), innerPieces);
   }
 

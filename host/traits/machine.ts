@@ -21,8 +21,9 @@ export interface StateMachine<Result> {
   /**
    * Returns the current state for {@link restore}, as bytes or in pieces. A machine without this method takes no
    * snapshots. The node reads the pieces one by one, over several ticks of the event loop, and applies further commands
-   * meanwhile: every piece must show the state as of the call. Do not change bytes after you have returned them. An
-   * exception is reported, and the node continues without this snapshot.
+   * meanwhile: every piece must show the state as of the call. A generator runs up to its first `yield` at once, so it
+   * can copy the state there. Do not change bytes after you have returned them. An exception is reported, and the node
+   * continues without this snapshot.
    */
   snapshot?(): Uint8Array | Iterable<Uint8Array>;
   /**

@@ -27,6 +27,8 @@ const READY = Promise.resolve();
 const NEVER = -1;
 
 export class Reads {
+  /** Whether a read was resolved in this tick. Its caller has not looked at the machine yet. */
+  hasResolved = false;
   readonly #context: NodeContext;
   /** The batches that reads of each kind join in this tick. */
   #indexBatch: Batch | undefined;
@@ -81,6 +83,7 @@ export class Reads {
 
   /** Closes this tick's batches before a flush, because what the flush emits cannot confirm later reads. */
   endTick(): void {
+    this.hasResolved = false;
     this.#indexBatch = undefined;
     this.#leaseBatch = undefined;
   }
@@ -89,6 +92,7 @@ export class Reads {
   respond(ticket: number, answered: boolean): void {
     while (this.#waiting[0] !== undefined && this.#waiting[0].ticket <= ticket) {
       const batch = this.#waiting.shift();
+      this.hasResolved ||= answered;
       if (answered) batch?.resolve();
       else batch?.reject(new ReadRefusedError());
     }

@@ -297,21 +297,25 @@ export class StateComparison {
 
   /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */
   async #digest({ index, method = "", timeout }: DigestRequest): Promise<string | undefined> {
-    const { context, policy, runtime, slicer } = this.#options;
+    const { context, policy, runtime } = this.#options;
     if (method !== (policy?.method?.() ?? "")) return undefined;
     if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
     this.#wanted?.settle();
-    const state = await new Promise<State | undefined>((resolve) => {
+    return new Promise((resolve) => {
       const settle = (found?: State) => {
         cancel();
         this.#wanted = undefined;
-        resolve(found);
+        resolve(found && this.#hash(found, method));
       };
       const cancel = runtime.after(timeout, settle);
       this.#wanted = { index, settle };
       this.settle();
     });
-    if (state === undefined) return undefined;
+  }
+
+  /** Takes the first piece during the call, because a generator may copy the state only then. */
+  async #hash(state: State, method: string): Promise<string | undefined> {
+    const { context, slicer } = this.#options;
     this.#isHashing = true;
     try {
       const hash = createSha256();

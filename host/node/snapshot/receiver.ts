@@ -41,8 +41,8 @@ export class SnapshotReceiver {
   #transfer: Transfer | undefined;
   /** The core expects chunks that this side cannot accept; it is told after the flush. */
   #isLost = false;
-  /** The number of complete snapshots that are not handed over yet. */
-  #finishing = 0;
+  /** The complete snapshots that are not handed over yet. */
+  readonly #finishing = new Set<Transfer>();
   /** Settles when the latest durable snapshot has been handed over, or has failed. */
   #handing: Promise<unknown> | undefined;
 
@@ -53,7 +53,12 @@ export class SnapshotReceiver {
   }
 
   get isIdle(): boolean {
-    return this.#transfer === undefined && this.#finishing === 0;
+    return this.#transfer === undefined && this.#finishing.size === 0;
+  }
+
+  /** Whether a complete snapshot of this index is being made durable, or loaded. */
+  isFinishing(index: number): boolean {
+    return [...this.#finishing].some((transfer) => transfer.index === index);
   }
 
   /** Describes, for operators, the snapshot that is being received or loaded; undefined if there is none. */
@@ -109,7 +114,7 @@ export class SnapshotReceiver {
   }
 
   async #finish(transfer: Transfer): Promise<void> {
-    this.#finishing++;
+    this.#finishing.add(transfer);
     try {
       const { bytes } = await transfer.writer.commit();
       // One after the other: a state machine may have room for only one of them.
@@ -118,7 +123,7 @@ export class SnapshotReceiver {
       this.#handing = handing;
       await handing;
     } finally {
-      this.#finishing--;
+      this.#finishing.delete(transfer);
     }
   }
 
@@ -126,6 +131,7 @@ export class SnapshotReceiver {
     const { index, term } = transfer;
     const prepared = await this.#snapshotOwner.prepare({ index, term, bytes });
     if (this.#transfer === transfer) this.#transfer = undefined;
+    this.#finishing.delete(transfer);
     const status = this.#context.input(() => this.#snapshotOwner.install(prepared));
     if (status !== undefined && status < 0 && status !== StatusCode.STOPPED) {
       throw new Error(`the core refused it with status ${status}`);

@@ -5,6 +5,7 @@
  */
 
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
+import { primed } from "../../base/concatenated.js";
 import { describeError, lacksDescriptor, reasonOf } from "../../base/fs-errors.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
@@ -18,7 +19,7 @@ import type { NodeContext } from "../context.js";
 import { type RaftError, SnapshotError } from "../errors.js";
 import type { PromiseMonitor } from "../monitors/promise-monitor.js";
 import type { SnapshotThresholds } from "../options.js";
-import type { Runtime } from "../runtime.js";
+import { EVENT_LOOP, type Runtime } from "../runtime.js";
 import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
 import { SnapshotSchedule } from "./policy.js";
 import { PREPARING, SnapshotProgress } from "./progress.js";
@@ -26,6 +27,8 @@ import { SnapshotReceiver } from "./receiver.js";
 
 /** Bytes of a snapshot that are written at a time. */
 const PIECE_BYTES = 1 << 20;
+/** Election timeouts for which a node that is being removed waits for the commit of that change, to take a snapshot. */
+const REMOVAL_TIMEOUTS = 3;
 
 /** The response to a chunk that is not accepted. */
 const CHUNK_REFUSED = 1;
@@ -75,7 +78,12 @@ export class Snapshots {
   #found = 0;
   /** Indexes of all snapshots in the store. */
   #stored = new Set<number>();
+  /** Resolves when all removals that were begun have ended. They run one after the other. */
+  #removals = Promise.resolve();
+  /** The index of the node's own snapshot, while it is being written. */
+  #writing: number | undefined;
   #demands: Demand[] = [];
+  #cancelExpiry: (() => void) | undefined;
   /** Resolves when the snapshot that is being taken is done with. */
   #taking: Promise<void> | undefined;
   /** Whether the next snapshot is to replace all others; and the snapshot in progress that does so. */
@@ -194,6 +202,7 @@ export class Snapshots {
     if (this.#taking !== undefined || (this.#demands.length === 0 && !this.#isDue())) return;
     const { core } = this.#context;
     if (!this.#options.applier.isAt(core.applied)) return;
+    this.#expireIfRemoved();
     // A snapshot begins with the configuration as of its index, and the current one has not been applied yet.
     if (core.configurationIndex > core.applied) return;
     const demands = this.#demands;
@@ -257,8 +266,24 @@ export class Snapshots {
   async close(error: RaftError): Promise<void> {
     this.#isClosed = true;
     for (const { reject } of this.#demands.splice(0)) reject(error);
+    this.#cancelExpiry?.();
     await this.#receiver?.abort();
+    await this.#removals;
     await this.#options.store?.close();
+  }
+
+  /** Limits the wait for a configuration that removes this node, because nobody may tell it of the commit. */
+  #expireIfRemoved(): void {
+    const { core, id } = this.#context;
+    const isWaiting = () =>
+      core.configurationIndex > core.commit && (core.rolesOf(id) & (MemberRole.VOTER | MemberRole.LEARNER)) === 0;
+    if (!isWaiting()) return;
+    const { runtime = EVENT_LOOP } = this.#options;
+    this.#cancelExpiry ??= runtime.after(REMOVAL_TIMEOUTS * core.plan.electionTimeout, () => {
+      this.#cancelExpiry = undefined;
+      const error = new SnapshotError("no snapshot can be taken: the node is being removed. Take one on a member");
+      if (isWaiting()) for (const { reject } of this.#demands.splice(0)) reject(error);
+    });
   }
 
   #reportProgress(): void {
@@ -319,8 +344,9 @@ export class Snapshots {
     this.#wantsRenewal = false;
     const { machine, slicer } = this.#options;
     const stream = this.#isWitness() ? undefined : machine.snapshotStream?.();
-    const state = stream ?? (this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
+    const state = stream ?? primed(this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
     const writer = store.begin({ index, term });
+    this.#writing = index;
     let info: SnapshotInfo;
     try {
       await writer.write(configuration);
@@ -339,12 +365,14 @@ export class Snapshots {
       }
       info = await writer.commit();
     } catch (error) {
-      await stream?.return?.();
+      this.#writing = undefined;
+      await state.return?.();
       await writer.abort();
       // The snapshot may have got its name before it was durable.
       await this.#removeUnneeded(store, index);
       throw error;
     }
+    this.#writing = undefined;
     this.#stored.add(index);
     this.#untold = { ...info, configuration };
     this.#renewal = isRenewal ? this.#untold : undefined;
@@ -428,16 +456,23 @@ export class Snapshots {
 
   /** Removes all snapshots but the newest two. */
   async #removeOthers(store: SnapshotStore): Promise<void> {
-    for (const index of [...this.#stored]) await this.#removeUnneeded(store, index);
+    await Promise.all([...this.#stored].map((index) => this.#removeUnneeded(store, index)));
   }
 
   /** Removes what the store has under this index, complete or not, unless the log relies on it: a valid one may have
    * arrived in another way. If something cannot be removed, it is tried again with the others. Never rejects. */
-  async #removeUnneeded(store: SnapshotStore, index: number): Promise<void> {
+  #removeUnneeded(store: SnapshotStore, index: number): Promise<void> {
+    this.#stored.add(index);
+    if (!this.#isClosed) this.#removals = this.#removals.then(() => this.#remove(store, index));
+    return this.#removals;
+  }
+
+  async #remove(store: SnapshotStore, index: number): Promise<void> {
     if (index === this.#newest?.index || index === this.#older || index === this.#untold?.index) return;
-    this.#stored.delete(index);
+    // The log may be about to rely on it.
+    if (index === this.#writing || this.#receiver?.isFinishing(index) === true) return;
     try {
-      await store.remove(index);
+      if (this.#stored.delete(index)) await store.remove(index);
     } catch (error) {
       this.#stored.add(index);
       if (this.#context.running) this.#notice(`a snapshot could not be removed: ${reasonOf(error)}`);

@@ -122,6 +122,7 @@ it("a machine that falls far behind catches up at once: what waits takes memory"
   const applied: number[] = [];
   let steps = 0;
   const applier = new Applier<number>({
+    nextTick: () => new Promise(setImmediate),
     machine: {
       apply: (command, { index }) => {
         if (index === 1) steps = 1000;

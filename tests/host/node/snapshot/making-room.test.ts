@@ -259,7 +259,13 @@ test("a second snapshot waits until the first one is loaded", async () => {
 test("a state that is ahead of the core counts as that of its snapshot, and no snapshot is taken of it", () => {
   const machine = new Recorder();
   const ignored = { onApplied: () => undefined, onCaughtUp: () => undefined, onFailure: () => undefined };
-  const applier = new Applier({ machine, slicer: TIME_SLICER, running: () => true, ...ignored });
+  const applier = new Applier({
+    machine,
+    slicer: TIME_SLICER,
+    nextTick: () => TIME_SLICER.next(),
+    running: () => true,
+    ...ignored,
+  });
   applier.suspend(10, 3);
   applier.resume();
   expect([applier.reached(9), applier.isAt(9), applier.isAt(10)]).toEqual([10, false, true]);
