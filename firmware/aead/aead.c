@@ -54,8 +54,9 @@ static mr_aead_peer *peer_of(mr_aead *aead, uint32_t id) {
   mr_aead_peer *found = find_peer(aead, id);
   if (found != NULL) return found;
   found = &aead->peers[0];
-  for (uint32_t i = 1; i < MR_AEAD_PEERS; i++) {
-    if (aead->peers[i].used < found->used) found = &aead->peers[i];
+  for (uint32_t i = 1; i < MR_AEAD_PEERS && found->id != 0; i++) {
+    /* The count of uses wraps around after some years. */
+    if (aead->peers[i].id == 0 || aead->uses - aead->peers[i].used > aead->uses - found->used) found = &aead->peers[i];
   }
   memset(found, 0, sizeof *found);
   found->id = id;

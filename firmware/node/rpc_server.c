@@ -31,15 +31,17 @@ __attribute__((noinline)) static void respond_with_status(mr_node *node, const m
   mr_wire_send(node, request->peer, message, length);
 }
 
-/* The request's lane, or a free one; NULL if there is none. */
+/* The request's lane, or a free one. Failing that, a member gets the lane of a node that is none. NULL if there is no such lane. */
 static mr_lane *lane_of(mr_node *node, const mr_rpc *request) {
   mr_lane *unused = NULL;
+  mr_lane *abandoned = NULL;
   for (unsigned i = 0; i < MR_NODE_LANES; i++) {
     mr_lane *lane = &node->lanes[i];
     if (lane->peer == request->peer && lane->lane == request->lane) return lane;
     if (lane->peer == 0 && unused == NULL) unused = lane;
+    if (!lane->is_busy && mr_node_member(node, lane->peer) == NULL) abandoned = lane;
   }
-  return unused;
+  return unused != NULL || mr_node_member(node, request->peer) == NULL ? unused : abandoned;
 }
 
 static void command_done(void *context, const mr_completion *completion) {
@@ -110,11 +112,12 @@ void mr_rpc_serve(mr_node *node, const mr_rpc *request) {
     node->lanes_term = state->term;
   }
   mr_lane *lane = lane_of(node, request);
-  const int is_known = lane != NULL && lane->peer != 0;
+  const int is_known = lane != NULL && lane->peer == request->peer;
   const int is_same_incarnation = is_known && request->incarnation == lane->incarnation;
   if (is_same_incarnation && request->number == lane->number) {
     if (!lane->is_busy) respond(node, lane);
-  } else if (!leads) {
+  } else if (!leads || (lane == NULL && mr_node_member(node, request->peer) == NULL)) {
+    /* Unlike BUSY, this leaves open whether an earlier copy was carried out: a node that has left may have lost its lane since. */
     refuse(node, request, METALRAFT_STATUS_NOT_LEADER, 0);
   } else if (lane == NULL) {
     refuse(node, request, METALRAFT_STATUS_BUSY, 0);
