@@ -22,7 +22,7 @@ metalraft_paths(METALRAFT_CORE_SOURCES core/core.c core/fault.c core/natives.c c
 metalraft_paths(METALRAFT_NODE_SOURCES
   net/peers.c
   node/bootstrap.c node/effects.c node/forwarder.c node/hello.c node/join.c node/members.c node/node.c node/origin.c
-  node/pending.c node/routes.c node/rpc.c node/rpc_server.c node/snapshots.c node/status.c node/wire.c
+  node/pending.c node/room.c node/routes.c node/rpc.c node/rpc_server.c node/snapshots.c node/status.c node/wire.c
   node/machine/clock.c node/machine/deployment.c node/machine/duties.c node/machine/fetch.c node/machine/label.c
   node/machine/needs.c node/machine/slots.c node/machine/version.c
   wasm/decimal.c wasm/wasm_file.c wasm/wasm_machine.c wasm/wasm_text.c

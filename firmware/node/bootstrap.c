@@ -96,7 +96,9 @@ static int restore_core(mr_node *node, int takes_given) {
   int32_t status = metalraft_restore_hard_state(&node->core, state->term, state->vote);
   uint64_t index = has_snapshot ? state->snapshot_index : 0;
   if (status == METALRAFT_STATUS_OK && has_snapshot) {
-    const uint32_t length = mr_snapshot_configuration(node);
+    uint32_t length = mr_snapshot_configuration(node);
+    node->image_lacks_members = length == METALRAFT_CONFIGURATION_SIZE;
+    if (node->image_lacks_members) length = 0;
     const uint64_t compacted = state->compacted < index ? state->compacted : index;
     status = metalraft_restore_snapshot(&node->core, index, state->snapshot_term, compacted, node->core.inbox, length);
   } else if (status == METALRAFT_STATUS_OK && takes_given) {

@@ -43,9 +43,9 @@ static int32_t read_entries(void *context, uint64_t index, uint32_t count, uint8
 static void send_message(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
   mr_node *node = context;
   (void)barrier;
-  if (mr_duties_withhold(node, message)) return;
   node->counts.messages_out++;
-  const int is_withheld = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_VOTE_REQUEST && !mr_origin_may_campaign(node);
+  const int asks_for_vote = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_VOTE_REQUEST;
+  const int is_withheld = asks_for_vote ? !mr_origin_may_campaign(node) : mr_duties_withhold(node, to, message);
   if (is_withheld) mr_hello_send(node, to);
   else if (mr_hello_may_send(node, to)) mr_wire_send(node, to, message, length);
 }
@@ -104,6 +104,7 @@ static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uin
                              uint32_t witness) {
   mr_node *node = context;
   if (index != node->log.state.snapshot_index) return METALRAFT_SNAPSHOT_RESULT_FAILED;
+  if (node->image_lacks_members) return METALRAFT_SNAPSHOT_RESULT_LATER;
   const uint32_t length = witness ? configuration_of_image(node) : node->log.state.snapshot_length;
   if (length == 0) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   if (offset >= length) return 0;

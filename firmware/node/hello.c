@@ -150,3 +150,5 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer) {
 }
 
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer) { return entry_of(node, peer)->has_next_machine; }
+
+uint32_t mr_hello_version(mr_node *node, uint32_t peer) { return entry_of(node, peer)->version; }

@@ -64,6 +64,15 @@ void mr_node_fail(mr_node *node, const char *what, const char *why);
 /* The same for a status that the core returns only when something is wrong here. */
 void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
+/* room.c */
+
+/* The bytes of entries that a new log must have room for. */
+uint32_t mr_room_minimum(const metalraft_plan *plan);
+/* Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes due. */
+int mr_room_reserve(mr_node *node, uint32_t count, uint32_t bytes);
+/* The same for the entries in a message of the core. */
+int mr_room_admits(mr_node *node, const uint8_t *message, uint32_t length);
+
 /* machine/clock.c */
 
 /* Keeps the clock from being behind the machine's time. */
@@ -159,12 +168,14 @@ const uint8_t *mr_needs_file(const mr_node *node);
 /* Whether a peer runs a later version; and whether this node is getting that file, or has it. */
 int mr_needs_is_behind(const mr_node *node);
 int mr_needs_is_catching_up(const mr_node *node);
+/* Forgets a peer's later version, unless that peer may be of the cluster with this origin. */
+void mr_needs_restrict(mr_node *node, uint32_t origin);
 /* Notes a committed deployment, and an applied entry that may be one. */
 void mr_needs_learn(mr_node *node, uint64_t index, const uint8_t *sha256);
 void mr_needs_applied(mr_node *node, uint64_t index, const uint8_t *entry, uint32_t length);
 /* Write and read the files in a hello. The latter returns whether the older of the two nodes is about to get the other's file. */
 void mr_needs_show(const mr_node *node, uint8_t files[MR_FILES_BYTES]);
-int mr_needs_receive(mr_node *node, const mr_hello *hello, const uint8_t files[MR_FILES_BYTES]);
+int mr_needs_receive(mr_node *node, mr_hello *hello, const uint8_t files[MR_FILES_BYTES]);
 
 /* hello.c */
 
@@ -177,13 +188,15 @@ int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc);
 /* Whether a peer is known to run another machine, and whether it has this node's next one. */
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
+/* The version of the machine that a peer runs; 0 if it has not shown one. */
+uint32_t mr_hello_version(mr_node *node, uint32_t peer);
 
 /* machine/duties.c */
 
 /* Returns when the next tick is due, or UINT64_MAX. */
 uint64_t mr_duties_tick(mr_node *node, uint64_t now);
-/* Whether a message of the core must not go out, because it would begin a new member's log before a switch. */
-int mr_duties_withhold(mr_node *node, const uint8_t *message);
+/* Whether a message of the core must not go out, because its receiver may lack the machine for that part of the log. */
+int mr_duties_withhold(mr_node *node, uint32_t to, const uint8_t *message);
 void mr_duties_applied(mr_node *node, uint64_t term, const mr_completion *completion);
 
 /* members.c */

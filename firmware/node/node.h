@@ -33,7 +33,7 @@
 #define MR_NODE_PENDING 8u
 /* Peers whose addresses and hellos are kept: the members, and a few that come or go. */
 #define MR_NODE_PEERS (METALRAFT_BOARD_NODES + 3u)
-/* Lanes of all requesters together: those of four servers. Further requests are refused as BUSY. */
+/* Lanes of all requesters together: those of four servers. Members take over the lanes of nodes that have left. */
 #define MR_NODE_LANES 16u
 /* Timer kinds of the core. */
 #define MR_NODE_TIMERS 2u
@@ -127,6 +127,8 @@ typedef struct mr_hello {
   uint8_t sent;
   /* Messages to the peer while its hello needed refreshing. */
   uint8_t sent_to_refresh;
+  /* The version of its machine; 0 if it has not shown one. */
+  uint32_t version;
   /* Its date less the platform's clock; 0 if it has no date. */
   uint64_t date_offset;
 } mr_hello;
@@ -243,8 +245,9 @@ typedef struct mr_deployment {
   /* The latest deployment since the last switch; index 0 if none is known. */
   uint64_t index;
   uint8_t sha256[METALRAFT_SHA256_BYTES];
-  /* The highest version that a peer runs. */
+  /* The highest version that a peer runs, and that peer's origin. */
   uint32_t peer_version;
+  uint32_t peer_origin;
   uint8_t peer_sha256[METALRAFT_SHA256_BYTES];
   /* Whether the core rests for lack of a file, and the index of the switch that names it; 0 if the snapshot does. */
   int is_stalled;
@@ -268,8 +271,10 @@ typedef struct mr_duties {
   /* The member that was last logged as lacking the next machine. */
   uint32_t awaited;
   int holds_commands;
-  /* Whether a new member waits for the log's first entry to leave the core's window. */
-  int pads_log;
+  /* A member that needs a snapshot waits for this entry to leave the core's window; 0 if none does. */
+  uint64_t withheld_index;
+  /* Timers that have run since the last moment at which none was due. */
+  uint32_t overdue_runs;
 } mr_duties;
 
 /* One sender's contradicting messages, each within an election timeout of the one before. There are none if `from` is 0. */
@@ -323,6 +328,11 @@ typedef struct mr_node {
   int image_is_whole;
   int image_is_lost;
   uint64_t image_index;
+  /* Whether the durable image was taken before the node knew any members (snapshots.c). */
+  int image_lacks_members;
+  /* Bytes on flash for the entries that the core has yet to write, and whether an entry has found no room (room.c). */
+  uint32_t unwritten_bytes;
+  int needs_room;
   int configuration_changed;
   /* Requests for votes that were not sent, because the log is empty and the cluster is bootstrapped. */
   uint32_t withheld_votes;
@@ -392,7 +402,7 @@ int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, meta
 int mr_node_is_time_settled(const mr_node *node);
 
 /* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the
- * change is in the log, or the core's error. */
+ * change is in the log, or the core's error: NO_QUORUM if the voters that respond would be no majority afterwards. */
 int32_t mr_node_add(mr_node *node, uint32_t id, const char *address, int promote);
 int32_t mr_node_remove(mr_node *node, uint32_t id);
 

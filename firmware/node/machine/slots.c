@@ -21,14 +21,21 @@ uint32_t mr_slot_capacity(const mr_slots *slots) { return start_of(slots, 1) < M
 
 const uint8_t *mr_slot_file(const mr_slots *slots, uint32_t slot) { return slots->bytes + start_of(slots, slot) + MR_SLOT_PAGE; }
 
-int mr_slot_read_head(const mr_slots *slots, uint32_t slot, mr_slot_head *head) {
-  const uint8_t *bytes = slots->bytes + start_of(slots, slot);
+static int read_head(const uint8_t *bytes, mr_slot_head *head) {
   if (mr_get_u32(bytes) != MAGIC || mr_get_u32(bytes + AT_CRC) != mr_crc32c(0, bytes, AT_CRC)) return 0;
   head->index = mr_get_u64(bytes + AT_INDEX);
   head->origin = mr_get_u32(bytes + AT_ORIGIN);
   head->length = mr_get_u32(bytes + AT_LENGTH);
   memcpy(head->sha256, bytes + AT_SHA256, MR_SHA256_BYTES);
-  return head->length <= mr_slot_capacity(slots);
+  return 1;
+}
+
+int mr_slot_read_head(const mr_slots *slots, uint32_t slot, mr_slot_head *head) {
+  return read_head(slots->bytes + start_of(slots, slot), head) && head->length <= mr_slot_capacity(slots);
+}
+
+int mr_slot_read_note(const mr_slots *slots, uint32_t slot, mr_slot_head *note) {
+  return read_head(slots->bytes + start_of(slots, slot) + HEAD_BYTES, note);
 }
 
 int mr_slot_clear(const mr_slots *slots, uint32_t slot) {
@@ -51,7 +58,7 @@ int mr_slot_write(const mr_slots *slots, uint32_t slot, uint32_t offset, const u
   return 0;
 }
 
-int mr_slot_seal(const mr_slots *slots, uint32_t slot, const mr_slot_head *head) {
+static int write_head(const mr_slots *slots, uint32_t address, const mr_slot_head *head) {
   const mr_flash_device *device = slots->device;
   uint8_t bytes[HEAD_BYTES] = {0};
   mr_put_u32(bytes, MAGIC);
@@ -60,6 +67,12 @@ int mr_slot_seal(const mr_slots *slots, uint32_t slot, const mr_slot_head *head)
   memcpy(bytes + AT_SHA256, head->sha256, MR_SHA256_BYTES);
   mr_put_u32(bytes + AT_ORIGIN, head->origin);
   mr_put_u32(bytes + AT_CRC, mr_crc32c(0, bytes, AT_CRC));
-  if (device->program(device->context, start_of(slots, slot), bytes, sizeof bytes) != 0 || sync_device(device) != 0) return -1;
-  return memcmp(slots->bytes + start_of(slots, slot), bytes, sizeof bytes) == 0 ? 0 : -1;
+  if (device->program(device->context, address, bytes, sizeof bytes) != 0 || sync_device(device) != 0) return -1;
+  return memcmp(slots->bytes + address, bytes, sizeof bytes) == 0 ? 0 : -1;
+}
+
+int mr_slot_seal(const mr_slots *slots, uint32_t slot, const mr_slot_head *head) { return write_head(slots, start_of(slots, slot), head); }
+
+int mr_slot_write_note(const mr_slots *slots, uint32_t slot, const mr_slot_head *note) {
+  return write_head(slots, start_of(slots, slot) + HEAD_BYTES, note);
 }

@@ -21,8 +21,8 @@ enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
  * that are kept after it and the two batches that its index may lie before; fewer than are held up.
  */
 #define MISSING (CLUSTER_KEPT + 2 * BATCH + 1)
-/* The leader's flash is so small that it takes a snapshot about every eighty entries, the others every 256. */
-#define LEADER_SECTORS 13u
+/* The leader's flash is so small that it takes a snapshot about every hundred entries, the others every 256. */
+#define LEADER_SECTORS 14u
 /* Heartbeats until what has to come has come: a bound. */
 #define TIMEOUT 100u
 /* Batches until all have the snapshots that they should have: a bound, of three times the 256 entries. */
