@@ -112,14 +112,20 @@ export class SkipAgreement implements PeerSubscriber {
     if (!isCommand || index <= interpreter.index || !interpreter.rules.isRequested(index, seed)) return;
     const verdict = interpreter.verdictOn(index, seed);
     if (verdict === "finished") return;
-    if (verdict === "open" && (await this.#askPeers(index, seed)).includes("finished")) {
+    const isFinished = async () => (await this.#askPeers(index, seed)).includes("finished");
+    const wasFinished = verdict === "open" && (await isFinished());
+    if (wasFinished) {
       const cause = `a peer has finished command "${name}" at index ${index}, so ${SKIP_VARIABLE} must not undo it`;
       if (await this.replacement.replace(index, cause)) return;
-      throw new StateNeededError(cause, "start that member");
+      // That peer may have been removed during the wait for its state.
+      if (await isFinished()) throw new StateNeededError(cause, "start that member");
     }
     await interpreter.rules.grant([{ index, seed }]);
     const message = `member ${id} skips command "${name}" from index ${index} on, while bundle ${interpreter.versions.bundle} is active`;
-    if (verdict === "open") notice({ kind: "command-skipped", message });
+    const loss = wasFinished
+      ? ". The member that had finished it is gone, although its caller may have the result"
+      : "";
+    if (verdict === "open") notice({ kind: "command-skipped", message: message + loss });
   }
 
   /** Forgets the METALRAFT_SKIP values of removed members. Call this regularly. */
@@ -144,7 +150,9 @@ export class SkipAgreement implements PeerSubscriber {
 
   /** Reports the requests of METALRAFT_SKIP that came too late. Call this once the member has caught up. */
   reportIgnored(): void {
-    const { interpreter } = this.context;
+    const { interpreter, signal } = this.context;
+    // A stop also ends the wait for the machine's queue.
+    if (signal.aborted) return;
     for (const value of interpreter.versions.hasBundles ? interpreter.rules.values : []) {
       const entry = entryIn(value);
       if (entry !== undefined && interpreter.verdictOn(...entry) !== "off")

@@ -389,3 +389,18 @@ describe("a member that has finished a command which the others skip", () => {
     expect(cluster.told).toMatch(CHOICE);
   });
 });
+
+it("a command is skipped after all if the only member that has finished it is removed before its copy", async () => {
+  const cluster = new Shop(3);
+  const faulty = cluster.release(FAULTY, (id) => (id === 1 ? undefined : never()));
+  await cluster.stall(faulty);
+  cluster.drops = (from, _, bytes) => from === 1 && Buffer.from(bytes).includes("sessions");
+  await cluster.restart(faulty, cluster.advice, 2, 3);
+  await cluster.until(() => cluster.told.match(/must not undo it/g)?.length === 2);
+  await cluster.crash(1);
+  await cluster.remove(1);
+  await cluster.sleep(3000);
+  expect(cluster.failures).toEqual([]);
+  expect(await cluster.queryAll("lines")).toEqual([["first"], ["first"]]);
+  expect(cluster.told).toContain("The member that had finished it is gone");
+});
