@@ -3,7 +3,8 @@
  * group's node has the id of its host, so a peer is the same in all groups. The header of each message names its group.
  * The messages of one tick are sent together.
  *
- * A host has one address. Groups may learn of a new one at different times; the latest one is used.
+ * A host has one address. Groups may learn of a new one at different times; the latest one is used. A group
+ * without addresses uses those of the others.
  */
 
 import { Header } from "../core/abi.js";
@@ -85,7 +86,7 @@ export class GroupTransport {
     const groups = this.#peers.get(peer);
     if (groups === undefined) this.#peers.set(peer, new Set([group]));
     else groups.add(group);
-    this.#transport.addPeer(peer, address);
+    if (groups === undefined || address !== "") this.#transport.addPeer(peer, address);
   }
 
   removePeer(group: number, peer: NodeId): void {

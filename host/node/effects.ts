@@ -35,6 +35,8 @@ class ReadAhead {
 
 export interface EffectTargets<Result> extends NodeTicks {
   readonly instance: CoreInstance;
+  /** Whether `apply` may create another node in the instance. The memory can grow then, which empties its views. */
+  readonly isInstanceShared?: boolean;
   readonly storage: Storage;
   readonly transport: Transport;
   readonly timers: Timers;
@@ -120,7 +122,8 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     // Without `attempt`, which would cost each entry a closure.
     apply: (index, term, command, length) => {
       try {
-        applier.apply(slice(command, length), { index, term });
+        const bytes = slice(command, length);
+        applier.apply(targets.isInstanceShared ? bytes.slice() : bytes, { index, term });
         targets.applied();
         return 0;
       } catch (error) {

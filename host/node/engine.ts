@@ -8,7 +8,7 @@ import { describeError } from "../base/fs-errors.js";
 import { yieldTick } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
-import { EventKind, Header, MessageFormat, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
+import { EventKind, Header, MessageFormat, MessageKind, Role, StatusCode, TimerKind } from "../core/abi.js";
 import { encodeConfiguration } from "../core/configuration.js";
 import { CoreInstance } from "../core/instance.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
@@ -56,6 +56,7 @@ import type { PreparedSnapshot } from "./snapshot/loader.js";
 import { Snapshots } from "./snapshot/snapshots.js";
 import { errorOf } from "./status-errors.js";
 import { TermReader } from "./term-reader.js";
+import { wakeMessage } from "./wake.js";
 
 /** Flushes in one tick before the event loop continues: a long backlog of applies must not starve the sockets. */
 const FLUSHES_PER_TICK = 16;
@@ -269,7 +270,7 @@ export class Engine<Result> implements NodeContext {
       const found = await this.#openRepaired(onWaiting);
       await this.#recover(found);
       this.#expectWanted();
-      timers.start((kind) => void this.input(() => this.core.timer(timers.now(), kind)));
+      timers.start((kind) => void this.input(() => this.#timerFired(kind)));
       this.#peerSync.begin();
       await this.#connect();
       return found.opened;
@@ -395,6 +396,28 @@ export class Engine<Result> implements NodeContext {
     if (isAlone) core.timer(this.now(), TimerKind.ELECTION);
   }
 
+  #timerFired(kind: number): number {
+    const { core } = this;
+    const status = core.timer(this.now(), kind);
+    // A member that may not campaign, such as a learner, has no other way to ask for a leader.
+    if (core.role === Role.FOLLOWER && core.leader === 0 && core.rolesOf(this.id) !== 0) this.#wakePeers();
+    return status;
+  }
+
+  /** Wakes the other members, if they can be quiescent. */
+  #wakePeers(): void {
+    const { core, id } = this;
+    if (core.plan.quiesceRounds === 0 || core.term === 0) return;
+    for (const peer of this.#peerSync.peers) this.#options.transport.send(peer, wakeMessage(core, id, peer));
+  }
+
+  /** Wakes this quiescent follower and its peers. If their leader has gone unnoticed, they then elect another. */
+  #wakeGroup(): number {
+    const { core } = this;
+    this.#wakePeers();
+    return core.receive(this.now(), wakeMessage(core, core.leader, this.id));
+  }
+
   /** Throws if the start was cancelled. Called after each step of the start. */
   #expectWanted(): void {
     if (this.#calledOff !== undefined) throw this.#calledOff;
@@ -438,6 +461,7 @@ export class Engine<Result> implements NodeContext {
     if ((this.#backlog ?? this.#options.transport.commandHold) !== undefined) return errorOf(StatusCode.BUSY, core);
     const status = core.propose(command);
     if (status === StatusCode.TOO_LARGE) return new TooLargeError(command.length, core.maxPayload);
+    if (status === StatusCode.NOT_LEADER && core.quiescent) this.input(() => this.#wakeGroup());
     if (status !== StatusCode.OK) return errorOf(status, core);
     this.#batching.noteEntries();
     return undefined;
@@ -532,8 +556,15 @@ export class Engine<Result> implements NodeContext {
     storage.repair?.committed(this.core.commit);
     const stopped = new StoppedError();
     this.#abandon("the node was stopped", stopped, reason);
+    const disconnect = async () => {
+      try {
+        if (this.core.role === Role.LEADER) this.#wakePeers();
+      } finally {
+        await transport.stop();
+      }
+    };
     try {
-      await closeAll([() => transport.stop(), () => this.snapshots.close(stopped), () => storage.close()]);
+      await closeAll([disconnect, () => this.snapshots.close(stopped), () => storage.close()]);
     } finally {
       this.#end();
     }
@@ -611,6 +642,7 @@ export class Engine<Result> implements NodeContext {
     return makeEffects({
       ...options,
       instance,
+      isInstanceShared: options.instance !== undefined,
       observer: options.observer,
       barrier: this.#barrier,
       disk: this.disk,

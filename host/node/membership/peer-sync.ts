@@ -36,6 +36,10 @@ export class PeerSync {
     for (const { address, id } of given) if (address !== undefined) this.#given.set(id, address);
   }
 
+  get peers(): Iterable<NodeId> {
+    return this.#dialed.keys();
+  }
+
   /** Adds the peers to reach before any configuration is known. */
   begin(): void {
     if (this.#core.members === 0) for (const [id, address] of this.#given) this.#dial(id, address);

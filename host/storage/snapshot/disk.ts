@@ -42,7 +42,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   private readonly path: string | undefined;
   private readonly fs: FileSystem;
   private readonly prefetcher: Prefetcher;
-  /** The snapshot file that was read last. It stays open, because most reads are of one snapshot, piece by piece. */
+  /** The file that is being read piece by piece. It is closed at its end: a process may have thousands of stores. */
   private reading: SnapshotFile | undefined;
   private readonly writers = new Set<FileWriter>();
   private attempts = 0;
@@ -103,7 +103,9 @@ export class DiskSnapshotStore implements SnapshotStore {
       this.stopReading();
       this.reading = this.openFile(index);
     }
-    return this.reading.read(offset, into);
+    const length = this.reading.read(offset, into);
+    if (offset + length >= this.reading.info.bytes) this.stopReading();
+    return length;
   }
 
   prefetch(index: number, offset: number, length: number): Promise<void> | undefined {

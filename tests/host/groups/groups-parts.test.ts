@@ -161,6 +161,13 @@ describe("the transport of many groups", () => {
     expect(shared.stats).toEqual({ delivered: 2, dropped: 2 });
   });
 
+  test("a group without addresses does not take those of the others", async () => {
+    const { first, second, underneath } = await twoGroups();
+    first.addPeer(7, "there");
+    second.addPeer(7, "");
+    expect(underneath.calls).toEqual(["add 7 at there"]);
+  });
+
   test("messages leave when the tick is over, in order and whole; many do not wait", async () => {
     const { endTick, first, second, shared, underneath } = await twoGroups();
     const bytes = new Uint8Array([1, 2, 3]);
