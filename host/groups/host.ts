@@ -25,6 +25,8 @@ import { GROUP_CAPACITY } from "./capacity.js";
 import { type Arena, GroupInstance } from "./instance.js";
 import { type GroupRecovery, type RecoverOptions, recoverGroup } from "./recover.js";
 import { HostScrubber } from "./scrubber.js";
+import { SnapshotStores } from "./snapshot-stores.js";
+import { GroupStates } from "./states.js";
 import { GroupTimers, type GroupTimersOptions } from "./timers.js";
 import { GroupTransport, type GroupTransportStats } from "./transport.js";
 import { withGroupHint } from "./wal/errors.js";
@@ -95,6 +97,7 @@ export interface GroupHostStats extends GroupTransportStats {
 interface Placed<Result> {
   readonly node: RaftNode<Result>;
   readonly arena: Arena;
+  readonly snapshots: SnapshotStore | undefined;
 }
 
 /** The highest group number: a message's header has 32 bits for it. */
@@ -129,12 +132,10 @@ export class GroupHost<Result> {
   readonly #timers: GroupTimers;
   readonly #scrubber: HostScrubber;
   readonly #groups = new Map<number, Placed<Result>>();
-  /** Where each group has its snapshots, also after it was closed. */
-  readonly #snapshots = new Map<number, SnapshotStore>();
+  readonly #states = new GroupStates();
+  readonly #stores: SnapshotStores;
   /** The groups whose nodes wait for peers before they can start. */
   readonly #waiting = new Set<number>();
-  /** The groups that {@link recover} is changing. */
-  readonly #recovering = new Set<number>();
   /** The counts of damage and repairs in the shared log, and in the nodes that are gone. */
   #damageFound = 0;
   #repairs = 0;
@@ -157,6 +158,7 @@ export class GroupHost<Result> {
     const { runtime } = options;
     const schedule = runtime && ((task: () => void) => runtime.nextTurn(task));
     this.#transport = new GroupTransport(options.transport, (group, peer) => this.#concerns(group, peer), schedule);
+    this.#stores = new SnapshotStores(options.wal, this.#states);
     this.#scrubber = new HostScrubber(options.wal, runtime ?? EVENT_LOOP);
     this.#timers = new GroupTimers(options.clock ?? new RealTimers(), options);
   }
@@ -198,13 +200,20 @@ export class GroupHost<Result> {
   /** Creates a group's node and starts it. It continues from what the log has of the group. Resolves when it runs,
    * or waits for its peers to repair it (`node.repaired()`). Rejects like RaftNode.start. */
   async add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
-    this.#expectVacant(group, "");
+    this.#expectRunning();
+    expectWhole("the group", group, 0, MAX_GROUP);
+    return this.#states.admit("add", group, () => this.#add(group, options));
+  }
+
+  async #add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
+    this.#expectRunning();
     expectObject("the options object of a group", options);
-    const node = this.#make(group, options);
-    const placed = { node, arena: this.#instance.newest };
+    if (options.snapshots !== undefined) expectObject("snapshots", options.snapshots, ["open", "begin"]);
+    const snapshots = options.snapshots && this.#stores.guard(group, options.snapshots);
+    const node = this.#make(group, snapshots === undefined ? options : { ...options, snapshots });
+    const placed = { node, arena: this.#instance.newest, snapshots };
     this.#groups.set(group, placed);
-    if (options.snapshots !== undefined) this.#snapshots.set(group, options.snapshots);
-    const started = this.#startNode(group, placed);
+    const started = this.#startNode(group, placed, options);
     // Each group would wait an election timeout for the same peers, and the intact groups would wait behind them.
     if (this.#waiting.size === 0 || this.#options.wal.log?.isDamaged(group) !== true) await started;
     else started.catch((error: unknown) => this.#failedToStart(group, error));
@@ -222,18 +231,21 @@ export class GroupHost<Result> {
    * await host.add(17, { members, machine, snapshots });
    */
   async recover(group: number, options: RecoverOptions): Promise<GroupRecovery> {
-    this.#expectVacant(group, ": close it first");
+    this.#expectRunning();
+    expectWhole("the group", group, 0, MAX_GROUP);
+    return this.#states.admit("recover", group, () => this.#recover(group, options));
+  }
+
+  #recover(group: number, options: RecoverOptions): Promise<GroupRecovery> {
+    this.#expectRunning();
     expectObject("the options object of a recovery", options);
     warnOfUnknownOptions("recover", options, ["members", "snapshots", "dryRun"]);
     const { id, wal } = this.#options;
     const log = wal.expectWritable();
     if (!log.has(group) && !log.isDamaged(group)) throw new RangeError(`this host has no log of group ${group}`);
-    this.#recovering.add(group);
-    try {
-      return await recoverGroup(id, wal.storage(group).repair as LogRepair, options);
-    } finally {
-      this.#recovering.delete(group);
-    }
+    this.#stores.expectOwn(group, options.snapshots);
+    const repair = wal.storage(group).repair as LogRepair;
+    return this.#states.during(group, "recovering", () => recoverGroup(id, repair, options));
   }
 
   /**
@@ -245,7 +257,7 @@ export class GroupHost<Result> {
    * await host.confirmGroups([1, 2, 3]);
    */
   async confirmGroups(groups: readonly number[]): Promise<void> {
-    if (this.#stage !== "running") throw new StoppedError("the host is not running");
+    this.#expectRunning();
     if (!Array.isArray(groups)) throw new TypeError("groups is no array: list every group that has run on this host");
     for (const group of groups) expectWhole("a group", group, 0, MAX_GROUP);
     const { wal } = this.#options;
@@ -305,14 +317,15 @@ export class GroupHost<Result> {
    */
   close(options: { readonly handOver?: boolean }): Promise<void>;
   close(what: number | { readonly handOver?: boolean }): Promise<void> {
-    return typeof what === "object" ? this.#stop(what) : this.#closeGroup(what);
+    if (typeof what === "object") return this.#stop(what);
+    return this.#states.admit("close", what, async () => {
+      if (this.#groups.has(what)) await this.#states.during(what, "closing", () => this.#stopNode(what));
+    });
   }
 
-  async #closeGroup(group: number): Promise<void> {
+  async #stopNode(group: number): Promise<void> {
     const placed = this.#groups.get(group);
-    if (placed === undefined) return;
-    await placed.node.stop();
-    this.#release(group, placed);
+    await placed?.node.stop().finally(() => this.#release(group, placed));
   }
 
   /** Like `close`, and also deletes what the group wrote: its log and its snapshots. Give `snapshots` unless the group was added to
@@ -320,18 +333,27 @@ export class GroupHost<Result> {
    * the node must not return under the same id. Resolves when the removal is durable. */
   async remove(group: number, options: Pick<RecoverOptions, "snapshots"> = {}): Promise<void> {
     warnOfUnknownOptions("remove", options, ["snapshots"]);
-    if (this.#stage !== "running") throw new StoppedError("the host is not running");
-    await this.#closeGroup(group);
-    this.#options.wal.expectWritable();
-    // The log goes last. Snapshots without one would become the state of the next group of this number.
-    await removeAll(options.snapshots ?? this.#snapshots.get(group));
-    await this.#options.wal.storage(group).repair?.setOutlier(false);
-    this.#options.wal.remove(group);
-    this.#snapshots.delete(group);
-    await this.#options.wal.flush();
+    return this.#states.admit("remove", group, () => {
+      this.#expectRunning();
+      this.#stores.expectOwn(group, options.snapshots);
+      return this.#states.during(group, "removing", () => this.#remove(group, options));
+    });
   }
 
-  /** Stops all nodes, then everything they share. */
+  async #remove(group: number, options: Pick<RecoverOptions, "snapshots">): Promise<void> {
+    const { wal } = this.#options;
+    const store = options.snapshots ?? this.#groups.get(group)?.snapshots ?? this.#stores.of(group);
+    await this.#stopNode(group);
+    wal.expectWritable();
+    // The log goes last, so that it still lists a group whose removal a crash has interrupted.
+    if (store !== undefined) await this.#stores.empty(group, store);
+    await wal.storage(group).repair?.setOutlier(false);
+    wal.remove(group);
+    this.#stores.forget(group);
+    await wal.flush();
+  }
+
+  /** Stops all nodes, completes the removals and recoveries that have begun, then stops everything that is shared. */
   stop(): Promise<void> {
     return this.#stop({});
   }
@@ -349,6 +371,7 @@ export class GroupHost<Result> {
     if (!wasRunning || isOpen !== true) return;
     this.#scrubber.stop();
     const stopped = await Promise.allSettled([...this.#groups.values()].map(({ node }) => node.close(options)));
+    await this.#states.settled();
     const failed = stopped.filter((result) => result.status === "rejected");
     await closeAll([
       ...failed.map(
@@ -362,21 +385,22 @@ export class GroupHost<Result> {
     ]);
   }
 
-  #expectVacant(group: number, hint: string): void {
+  #expectRunning(): void {
     if (this.#stage !== "running") throw new StoppedError("the host is not running");
-    expectWhole("the group", group, 0, MAX_GROUP);
-    if (this.#groups.has(group)) throw new RangeError(`group ${group} already has a node on this host${hint}`);
-    if (this.#recovering.has(group)) throw new RangeError(`group ${group} is being recovered: wait for that`);
   }
 
-  async #startNode(group: number, placed: Placed<Result>): Promise<void> {
+  async #startNode(group: number, placed: Placed<Result>, { snapshots }: GroupOptions<Result>): Promise<void> {
     const { node } = placed;
+    this.#states.move(group, "closed", "starting");
     try {
       await node.start();
     } catch (error) {
       this.#release(group, placed);
       throw withGroupHint(error);
     }
+    if (snapshots !== undefined) this.#stores.assign(group, snapshots);
+    this.#states.move(group, "starting", "running");
+    void node.stopped.then(() => this.#states.move(group, "running", "failed"));
     if (!node.health.isDamaged) return;
     this.#waiting.add(group);
     void node.repaired().then(() => this.#waiting.delete(group));
@@ -424,6 +448,7 @@ export class GroupHost<Result> {
     this.#damageFound += damageFound;
     this.#repairs += repairs;
     this.#groups.delete(group);
+    this.#states.move(group, "starting", "closed");
     this.#instance.release(address, size);
   }
 
@@ -433,14 +458,5 @@ export class GroupHost<Result> {
     if (placed === undefined) return false;
     const { leader, quiescent } = placed.node.status;
     return !quiescent || leader === peer;
-  }
-}
-
-async function removeAll(snapshots: SnapshotStore | undefined): Promise<void> {
-  if (snapshots === undefined) return;
-  try {
-    for (const index of await snapshots.open()) await snapshots.remove(index);
-  } finally {
-    await snapshots.close();
   }
 }

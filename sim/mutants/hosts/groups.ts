@@ -1,13 +1,30 @@
-/** Mutants of the repair of group hosts: the table of heads, the rebuild, and the seals. */
+/** Mutants of group hosts: the table of heads, the rebuild, the seals, and idle groups. */
 
 import type { HostMutant } from "../mutant.js";
 
 const WAL = "host/groups/wal";
 const DAMAGE = ["tests/host/groups/damage.long.test.ts"];
 const WORLDS = ["tests/sim/host-world/groups.test.ts"];
+const IDLE = ["tests/host/groups/idle.test.ts"];
 const FORMAT_1 = ["tests/host/groups/format-1.test.ts"];
 
 export const GROUP_MUTANTS: readonly HostMutant[] = [
+  {
+    name: "leader-stops-without-a-word",
+    rule: "A leader that stops wakes its quiescent followers.",
+    file: "host/node/engine.ts",
+    text: "if (this.core.role === Role.LEADER) this.#wakePeers();",
+    instead: "void Role;",
+    tests: IDLE,
+  },
+  {
+    name: "snapshot-before-the-first-record",
+    rule: "A new group's first record is durable before its first snapshot.",
+    file: "host/groups/snapshot-stores.ts",
+    text: ".durable > 0) return writer;",
+    instead: ".durable >= 0) return writer;",
+    tests: IDLE,
+  },
   {
     name: "batch-reported-before-its-heads",
     rule: "A batch of the shared log is reported durable only when the table of heads has it too.",

@@ -100,10 +100,24 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     options: Partial<GroupOptions<EntryPosition>> = {},
   ): Promise<RaftNode<EntryPosition>> {
     const machine = new Recorder();
-    machines.set(group, machine);
     const stored = this.hasSnapshots ? { snapshots: snapshotsOf(wal, group), snapshot: this.#thresholds } : {};
     const compared = this.comparesStates ? { comparedState: () => machine.applied.map(text) } : {};
-    return host.add(group, { members: MEMBERS, machine, ...stored, ...compared, ...options });
+    const node = await host.add(group, { members: MEMBERS, machine, ...stored, ...compared, ...options });
+    machines.set(group, machine);
+    return node;
+  }
+
+  /** Lets so many ms pass on the hosts' clocks. */
+  async idle(ms: number): Promise<void> {
+    for (let i = 0; i < ms; i++) await new Promise(setImmediate);
+  }
+
+  /** Lets time pass until the probe holds, for at most a hundred election timeouts. */
+  async soon(probe: () => boolean | undefined): Promise<void> {
+    for (let ms = 0; probe() !== true; ms++) {
+      if (ms > 100 * QUICK.electionTimeout) throw new Error(`this never came true: ${probe}`);
+      await this.idle(1);
+    }
   }
 
   /** The messages of the notices of a kind, about a group or about the shared logs. */
