@@ -8,12 +8,21 @@ export interface ServerEvent {
   /** The event's type; empty for an event that only has an id. */
   readonly event: string;
   readonly data: string;
+  /** The text of the event's last comment, if there is any. */
+  readonly comment: string | undefined;
 }
 
 export async function* eventsOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   const events: ServerEvent[] = [];
+  let comment: string | undefined;
   const parser = createParser({
-    onEvent: ({ data, event = "", id }) => events.push({ id, event, data: data.replace(/\n$/, "") }),
+    onComment(text) {
+      comment = text || undefined;
+    },
+    onEvent({ data, event = "", id }) {
+      events.push({ id, event, data: data.replace(/\n$/, ""), comment });
+      comment = undefined;
+    },
   });
   const decoder = new TextDecoder();
   let last = "";

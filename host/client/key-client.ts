@@ -20,6 +20,7 @@ import {
   whyUnanswered,
 } from "./admin-client.js";
 import { TIMEOUT_HEADER } from "./headers.js";
+import { uploadTimeOf } from "./uploads.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -144,7 +145,7 @@ export class KeyClient {
         if (left <= 0 || (left < enough && (error !== undefined || failures.length > 0))) break;
         // A node that hangs leaves time for another one.
         const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
-        const tried = await attempt(node, asked, timeoutMs, read);
+        const tried = await attempt(node, asked, timeoutMs, left, read);
         if (tried.kind === "done") {
           this.#prefer(node);
           return tried.response;
@@ -200,11 +201,12 @@ function responseTimeout(timeoutMs: number): number {
   return Math.floor(Math.min(timeoutMs * RESPONSE_SHARE, Math.max(timeoutMs / 2, timeoutMs - RESPONSE_MARGIN_MS)));
 }
 
-/** Asks one node. `timeoutMs` is how many ms it may be silent. */
+/** Asks one node. `timeoutMs` is how many ms it may be silent. A large upload may take up to `leftMs`. */
 async function attempt<T>(
   node: NodeAddress,
   asked: KeyRequest,
   timeoutMs: number,
+  leftMs: number,
   read: (response: IncomingMessage) => Promise<T>,
 ): Promise<Attempt<T>> {
   const { body = "", headers } = asked;
@@ -224,11 +226,16 @@ async function attempt<T>(
         { ...own, ...identityHeaders(node), ...headers },
         resolve,
       );
-      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(timeoutMs)} ms`));
+      let silence = timeoutMs;
+      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(silence)} ms`));
       // From now on, also while it connects: the timeout of a request begins later.
       request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(timeoutMs)), silent));
       void opened.then(() => {
         isSent = true;
+        // A request that can be repeated keeps its time for another node.
+        if (isRepeatable) return;
+        silence = Math.min(leftMs, timeoutMs + uploadTimeOf(own["content-length"]));
+        request.socket?.setTimeout(Math.ceil(silence));
       });
       request.once("error", reject);
       request.end(body);

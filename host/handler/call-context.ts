@@ -21,7 +21,7 @@ import { OWN_ORIGIN } from "./origins.js";
 import { type CallRoute, timeoutOf } from "./requests.js";
 
 /** The size of the pieces in which a long response is written, so that the progress of a slow reader shows. */
-const PIECE_BYTES = 256 << 10;
+export const PIECE_BYTES = 256 << 10;
 /** The headers that keep nginx and compressing middleware from holding the parts of a response back. */
 const UNBUFFERED = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" };
 /** The ticks that `flush` waits: one writes, one reads the end of the socket, and one reports it as closed. */
@@ -171,6 +171,6 @@ export class CallContext implements Recipient {
   }
 }
 
-function* piecesOf(body: Uint8Array): Generator<Uint8Array> {
+export function* piecesOf(body: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at < body.length; at += PIECE_BYTES) yield body.subarray(at, at + PIECE_BYTES);
 }

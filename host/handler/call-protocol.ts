@@ -7,8 +7,10 @@
 
 import { kindOf } from "../base/checks.js";
 import type { Transfer } from "../base/memory-budget.js";
+import { repeat } from "../base/runtime.js";
 import { isTransient } from "../client/replica/errors.js";
 import { type BatchCommand, EVENT_STREAM_TYPE, MAX_BATCH_BYTES, MAX_REQUEST_MS } from "../client/replica/protocol.js";
+import { uploadTimeOf } from "../client/uploads.js";
 import { HttpError, type HttpErrorName, methodNotAllowed, RETRY_AFTER_SECONDS } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
 import { Authorizer } from "./authorizer.js";
@@ -37,6 +39,8 @@ const METHODS = ["POST", "OPTIONS"];
 const WATCH_METHODS = ["GET", "HEAD", ...METHODS];
 /** The bytes that the body of a batch or a shared stream may have, in addition to the limit of one input. */
 const LIST_BYTES = 2 * MAX_BATCH_BYTES;
+/** The interval at which a large batch checks that its extra time is still of use. */
+const BATCH_CHECK_MS = 250;
 
 export interface CallProtocolOptions extends CallHandlerOptions, Pick<LiveQueriesOptions, "pinConnection"> {
   /** Throws an HttpError if the port itself refuses a request, as for its token. */
@@ -189,7 +193,8 @@ export class CallProtocol {
     const { commands, lowest, session } = parseBatch(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
     // The commands keep their order, however long each one's authorization takes.
     const callers = await Promise.allSettled(commands.map(async ([, name]) => this.#admit(context, "command", name)));
-    const [encode, timeout] = [(result: unknown) => format.encode({ result }), context.timeLeft()];
+    const encode = (result: unknown) => format.encode({ result });
+    const { cancel, signal, timeout } = this.#limitsOfBatch(context);
     const transfers: Transfer[] = [];
     const recipient: Recipient = {
       isGone: context.isGone,
@@ -204,15 +209,30 @@ export class CallProtocol {
         const admitted = callers[at] as PromiseSettledResult<unknown>;
         if (admitted.status === "rejected") throw admitted.reason;
         const ticket = { session, sequence, lowest };
-        const options = { caller: admitted.value, encode, key: key ?? undefined, recipient, ticket, timeout };
+        const options = { caller: admitted.value, encode, key: key ?? undefined, recipient, signal, ticket, timeout };
         return await this.target.command(name, decodeInput(CBOR_FORMAT, bytes), options);
       } catch (error) {
         return format.encode(context.report(error));
       }
     };
     const replies = await Promise.all(commands.map(submit));
+    cancel?.();
     for (const transfer of transfers) transfer.release();
     await context.send(format.join(replies.splice(0)));
+  }
+
+  /**
+   * A large batch gets extra time to reach the other members, because a retry would only send it all again. A member
+   * that is not ready keeps to the request's time limit, so that its client moves on.
+   */
+  #limitsOfBatch(context: CallContext): { timeout: number; signal?: AbortSignal; cancel?: () => void } {
+    const extra = uploadTimeOf(context.inputBytes);
+    if (extra === 0) return { timeout: context.timeLeft() };
+    const expired = new AbortController();
+    const cancel = repeat(this.target.runtime, BATCH_CHECK_MS, () => {
+      if (context.timeLeft() === 0 && (!this.target.isReady || context.isGone())) expired.abort();
+    });
+    return { timeout: context.timeLeft() + extra, signal: expired.signal, cancel };
   }
 
   /** Opens a session. Its id is random, so it matches no session of another caller, nor one from before a restore. */

@@ -2,6 +2,7 @@
 
 import type { MemoryBudget, Transfer } from "../base/memory-budget.js";
 import type { MemberRuntime } from "../member/runtime.js";
+import type { CommandOptions } from "../replica/calls/command-options.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { KnownNotice } from "../replica/notices.js";
 import type { Ticket } from "../replica/state/deduplication.js";
@@ -52,7 +53,7 @@ export interface CallTarget {
   command(
     name: string,
     input: unknown,
-    options: ResultOptions & { readonly key?: string | undefined; readonly ticket?: Ticket },
+    options: ResultOptions & CommandOptions & { readonly ticket?: Ticket },
   ): Promise<Body>;
   query(name: string, input: unknown, options: ResultOptions & { readonly consistency: Consistency }): Promise<Body>;
   /** Yields a query's result now, and then each changed one, until the signal is aborted or the member stops. */

@@ -10,12 +10,12 @@ import {
   UNCHANGED_EVENT,
 } from "../client/replica/protocol.js";
 import { digestOf } from "../client/replica/result-digest.js";
-import { FREE_RESPONSE_BYTES } from "../http/backpressure.js";
+import { FREE_RESPONSE_BYTES, writePieces } from "../http/backpressure.js";
 import { noRoom } from "../http/http-error.js";
 import { encodeData } from "../machine/codec.js";
 import { RecentDelays } from "../replica/calls/live/recent-delays.js";
 import type { WatchResult } from "../replica/calls/watches.js";
-import type { CallContext } from "./call-context.js";
+import { type CallContext, PIECE_BYTES, piecesOf } from "./call-context.js";
 import type { Body } from "./call-target.js";
 import { bytesOf, type Format } from "./formats.js";
 
@@ -23,7 +23,6 @@ import { bytesOf, type Format } from "./formats.js";
 const EVENT_GROWTH = 2;
 /** A run of a slow query is expected to take at most this multiple of the longest recent one. */
 const SLOW_GROWTH = 8;
-const COMMENT = ":\n\n";
 
 /** The encoded events of each result, by format, so that a result is encoded once for all its watchers. */
 const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
@@ -34,19 +33,23 @@ const queued = new WeakMap<WatchResult, number>();
 
 export class EventStream {
   readonly #delays: RecentDelays;
+  readonly #begun: number;
   readonly #ended = new AbortController();
   /** The queue of writes. Events are written one at a time, so only one is encoded for a slow reader. */
   #sending: Promise<unknown> = Promise.resolve();
   #unsent = 0;
   /** Whether an event waits for room or for the reader. */
   #isBlocked = false;
+  /** Whether only a part of an event is written, so that nothing else may be. */
+  #isWithinEvent = false;
 
   constructor(
     private readonly context: CallContext,
     private readonly budget: MemoryBudget,
-    clock: { now(): number },
+    private readonly clock: { now(): number },
   ) {
     this.#delays = new RecentDelays(clock);
+    this.#begun = clock.now();
     if (context.response.closed) this.end();
     else context.response.once("close", () => this.end());
   }
@@ -73,7 +76,7 @@ export class EventStream {
   }
 
   heartbeat(): void {
-    if (this.#isWritable) this.context.response.write(COMMENT);
+    if (this.#isWritable) this.context.response.write(`${this.#comment()}\n`);
   }
 
   /**
@@ -104,6 +107,7 @@ export class EventStream {
     const { format, response } = this.context;
     if (this.signal.aborted) return;
     this.#delays.record(Math.ceil(SLOW_GROWTH * runMs));
+    if (this.#isWithinEvent) return;
     response.write(`event: ${SLOW_EVENT}\ndata: ${format.eventData(encodeData(this.maxDelay))}\n\n`);
   }
 
@@ -127,6 +131,11 @@ export class EventStream {
     return this.isOpen && !this.#isBlocked && !this.signal.aborted;
   }
 
+  /** A line of comment. In a shared stream it has the stream's age in ms, from which the client learns its lag. */
+  #comment(): string {
+    return this.context.route.kind === "stream" ? `: ${Math.round(this.clock.now() - this.#begun)}\n` : ":\n";
+  }
+
   #send(bytes: number, id: number | undefined, event: () => Body): Promise<void> {
     const { response } = this.context;
     const sent = this.#sending.then(async () => {
@@ -134,8 +143,11 @@ export class EventStream {
       if (room !== undefined) await this.#block(room);
       if (this.signal.aborted || response.closed) return;
       const body = event();
-      if (id !== undefined) response.write(`id: ${id}\n`);
-      if (!response.write(body)) await this.#block(response.drained());
+      if (id !== undefined) response.write(`${this.#comment()}id: ${id}\n`);
+      this.#isWithinEvent = body.length > PIECE_BYTES;
+      if (this.#isWithinEvent) await this.#block(writePieces(response, piecesOf(bytesOf(body))));
+      else if (!response.write(body)) await this.#block(response.drained());
+      this.#isWithinEvent = false;
       void response.retain(0);
     });
     const done = () => this.#unsent--;

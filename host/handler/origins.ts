@@ -30,7 +30,7 @@ export function checkOrigin(allowed: readonly string[], request: HttpRequest): O
 /** The headers of a CORS preflight's response. An allowed page may send any header: `authorize` may need it. */
 export function preflightHeaders({ headers }: HttpRequest): Record<string, string> {
   return {
-    "access-control-allow-methods": "GET, POST",
+    "access-control-allow-methods": "GET, POST, OPTIONS",
     "access-control-allow-headers": headers["access-control-request-headers"] ?? "",
     "access-control-max-age": "7200",
   };

@@ -41,8 +41,9 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
     },
     runtime,
     budget,
-    command(name, input, { caller, encode, key, recipient, ticket, timeout }) {
-      const options = { key, timeout, [TICKET]: ticket, [DELIVERY]: new Delivery(recipient, encode, recipient.isGone) };
+    command(name, input, { caller, encode, key, recipient, signal, ticket, timeout }) {
+      const delivery = new Delivery(recipient, encode, recipient.isGone);
+      const options = { key, signal, timeout, [TICKET]: ticket, [DELIVERY]: delivery };
       return named(commands, name)(input, withCaller(options, caller)) as Promise<Body>;
     },
     query(name, input, { caller, consistency, encode, recipient, timeout }) {

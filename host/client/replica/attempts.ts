@@ -3,26 +3,46 @@
  *
  * A member that runs a slow query is as silent as a dead one. So a member sends the head of its response before it starts a query, and after
  * the head, the request decides how long silence may last.
+ *
+ * Nor can the client tell an outage from a cluster that needs more time. So the members' time limit grows, but the
+ * client's wait does not: a silent attempt stays open for its late reply, while further attempts go on at their usual
+ * pace and notice the end of an outage.
  */
 
 import { sleep } from "../../base/runtime.js";
-import { type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
-import { isUnknownName } from "./errors.js";
+import { uploadTimeOf } from "../uploads.js";
+import { BUSY_SHARE, type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
+import { isTransient, isUnknownName } from "./errors.js";
 import { type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
+import { monitorUpload } from "./upload-monitor.js";
 
 /** The part of an attempt's time that is left for the network. */
 const GRACE_MS = 1500;
 const MIN_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 1000;
+/** The pause after an unknown name. It does not grow, so that a misspelt name fails quickly. */
+const MISS_PAUSE_MS = 10;
 /** The least number of doublings of a member's time limit after a slow schema or `authorize`. */
 const SLOW_CHECK_DOUBLINGS = 2;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
+
+export interface AttemptRequest extends EndpointRequest {
+  readonly signal: AbortSignal;
+  /** The longest time limit of the request's calls. An upload leaves a part of it for another attempt. */
+  readonly timeout: number;
+  /** Returns the ms of silence allowed from now on. Called after the head of the response, and after each part. */
+  readonly maxSilence?: () => number;
+  /** Called once for each attempt, when it ends. For an overdue attempt, that is after `send` has resolved. */
+  readonly onReply?: (reply: Reply) => void;
+}
 
 /** An open request. A silent one becomes overdue, and is awaited again if its member starts the query after all. */
 interface Attempt {
   readonly member: number;
   state: "waiting" | "overdue" | "ended";
   isStarted: boolean;
+  /** The time from which no reply is expected any more, unless the member has started the query. */
+  lostAt: number;
   /** Resolves when the attempt leaves the state "waiting". */
   reply: Promise<Reply>;
   abort(): void;
@@ -35,17 +55,25 @@ export class Attempts {
   #lastMiss: string | undefined;
   #failures = 0;
   #timeouts = 0;
+  /** Whether the last failure was that of a slow schema or `authorize`, so that a longer silence is expected. */
+  #isCheckSlow = false;
   #used = 0;
   /** The member for the next attempt, if it must not follow the client's other calls. */
   #next: number | undefined;
-  /** The minimum ms for which the member in `#next` may be silent. */
+  /** The minimum ms for which the next attempt may be silent. */
   #nextSilence = 0;
-  /** The open attempts. At most one of them is in the state "waiting". */
+  /** The open attempts. At most one of them is in the state "waiting", and one for each member is overdue. */
   readonly #attempts = new Set<Attempt>();
   /** By member, the time at which its `Retry-After` ends. */
   readonly #retryAt: number[] = [];
+  readonly #grace: number;
+  /** A member's time limit before it has grown. */
+  readonly #firstLimit: number;
 
-  constructor(private readonly endpoints: Endpoints) {}
+  constructor(private readonly endpoints: Endpoints) {
+    this.#grace = Math.min(GRACE_MS, endpoints.attemptTimeout >> 1);
+    this.#firstLimit = endpoints.attemptTimeout - this.#grace;
+  }
 
   /** Why there is no result yet. */
   get obstacle(): string {
@@ -54,19 +82,15 @@ export class Attempts {
   }
 
   /** Makes one attempt: sends the request to the next member in turn. Never rejects. */
-  async send(request: EndpointRequest): Promise<Reply> {
-    const { attemptTimeout, runtime, urls } = this.endpoints;
-    const grace = Math.min(GRACE_MS, attemptTimeout >> 1);
-    // The member's time doubles when all members have exceeded it, so that slow commands complete too.
-    const doubled = (attemptTimeout - grace) * 2 ** Math.floor(this.#timeouts / urls.length);
-    const limit = Math.min(doubled, MAX_REQUEST_MS);
+  async send(request: AttemptRequest): Promise<Reply> {
+    const { runtime } = this.endpoints;
     const begun = runtime.now();
-    const headTimeout = Math.max(limit + grace, attemptTimeout, this.#nextSilence);
+    for (const each of this.#attempts) if (!each.isStarted && begun >= each.lostAt) each.abort();
     const resumed = [...this.#attempts].find(({ state }) => state === "waiting");
-    const attempt = resumed ?? this.#open(this.#next ?? this.#chooseMember(), request, limit, headTimeout);
+    const attempt = resumed ?? this.#open(this.#next ?? this.#chooseMember(), request);
     [this.#used, this.#next, this.#nextSilence] = [attempt.member, undefined, 0];
     const reply = await attempt.reply;
-    if (runtime.now() - begun > limit / 2) this.#timeouts++;
+    if (runtime.now() - begun > this.#firstLimit / 2) this.#timeouts++;
     return reply;
   }
 
@@ -78,7 +102,14 @@ export class Attempts {
   succeeded(): void {
     this.#failures = 0;
     this.#timeouts = 0;
+    this.#isCheckSlow = false;
+    this.#nextSilence = 0;
     this.#lastMiss = undefined;
+  }
+
+  /** Ends the open attempts, whose replies are no longer needed. */
+  abort(): void {
+    for (const attempt of this.#attempts) attempt.abort();
   }
 
   /** Moves on to the next member. Resolves when the next attempt may begin. */
@@ -90,10 +121,13 @@ export class Attempts {
     this.#lastFailure = `${urls[this.#used]}: ${failure.message}`;
     if (isUnknownName(failure)) [this.#lastMiss, this.#next] = [this.#lastFailure, next];
     // A slow check counts as a whole round of timeouts.
-    if (failure.slow === true)
+    this.#isCheckSlow = failure.slow === true;
+    if (this.#isCheckSlow)
       this.#timeouts = Math.max(this.#timeouts + urls.length - 1, SLOW_CHECK_DOUBLINGS * urls.length);
     if (endpoints.current === this.#used) endpoints.current = next;
-    const pause = Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
+    const pause = isUnknownName(failure)
+      ? MISS_PAUSE_MS
+      : Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
     const waits = this.#waits();
     const wait = this.#next === undefined ? Math.min(...waits) : (waits[this.#next] ?? 0);
     return sleep(runtime, Math.ceil(wait + (pause * (1 + runtime.random())) / 2), signal);
@@ -113,15 +147,42 @@ export class Attempts {
     return endpoints.current;
   }
 
-  /** Sends a request to a member. `headTimeout` is the ms within which the head of the response must arrive. */
-  #open(member: number, request: EndpointRequest, limit: number, headTimeout: number): Attempt {
+  #hasOverdue(member: number): boolean {
+    return [...this.#attempts].some((each) => each.member === member && each.state === "overdue");
+  }
+
+  /** A member's time limit. It doubles when all members have exceeded it, so that slow commands complete too. */
+  #limitOf(member: number, silence: number): number {
+    const doubled = this.#firstLimit * 2 ** Math.floor(this.#timeouts / this.endpoints.urls.length);
+    // A second attempt at a member does not stay open, so the member must respond while the client waits.
+    const awaited = this.#hasOverdue(member) ? silence - this.#grace : doubled;
+    return Math.min(doubled, awaited, MAX_REQUEST_MS);
+  }
+
+  /** Sends a request to a member. */
+  #open(member: number, request: AttemptRequest): Attempt {
     const { attemptTimeout, runtime } = this.endpoints;
-    const { maxSilence = () => attemptTimeout, onReply, signal } = request;
+    const { body, maxSilence = () => attemptTimeout, onEvents, onReply, signal, timeout } = request;
+    const begun = runtime.now();
+    const checkTime = this.#isCheckSlow ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
+    const silence = Math.max(attemptTimeout, checkTime, this.#nextSilence);
+    const uploadTime = Math.min(uploadTimeOf(body.length), Math.ceil(BUSY_SHARE * timeout));
+    const limit = this.#limitOf(member, silence);
     const connection = new AbortController();
     let resolve: (reply: Reply) => void;
     const nextReply = () => new Promise<Reply>((settle) => (resolve = settle));
+    // A late stream or refusal has to be asked for again. It shows that the member is alive, and how long it needs.
+    const allowMoreTime = () => {
+      this.#next = member;
+      this.#nextSilence = Math.min(Math.ceil(2 * (runtime.now() - begun)), MAX_REQUEST_MS);
+    };
+    const cancel = () => {
+      cancelTimer();
+      stopProbes?.();
+    };
     const end = (reply: Reply) => {
       if (attempt.state === "ended") return;
+      if (attempt.state === "overdue" && "error" in reply && !isTransient(reply)) allowMoreTime();
       this.#attempts.delete(attempt);
       attempt.state = "ended";
       cancel();
@@ -134,27 +195,35 @@ export class Attempts {
       connection.abort(new Error(SILENT.message));
     };
     const onSilence = () => {
-      const isSecond = [...this.#attempts].some((other) => other !== attempt && other.member === member);
-      if (onReply === undefined || isSecond) return abort();
+      const isOpenStream = attempt.isStarted && onEvents !== undefined;
+      if (isOpenStream || this.#hasOverdue(member)) return abort();
+      cancel();
       attempt.state = "overdue";
       resolve(SILENT);
     };
     const onStart = () => {
       if (attempt.state === "ended") return;
-      if (attempt.state === "overdue") [attempt.state, attempt.reply] = ["waiting", nextReply()];
+      if (attempt.state === "overdue") {
+        attempt.state = "waiting";
+        attempt.reply = nextReply();
+        allowMoreTime();
+      }
       attempt.isStarted = true;
       // A member does not start a query whose caller has left.
       for (const other of this.#attempts) if (!other.isStarted) other.abort();
     };
     const onProgress = () => {
       cancel();
-      if (attempt.state === "waiting") cancel = runtime.after(maxSilence(), onSilence);
+      attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
+      if (attempt.state === "waiting") cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {
       this.#retryAt[member] = runtime.now() + ms;
     };
-    const attempt: Attempt = { member, state: "waiting", isStarted: false, reply: nextReply(), abort };
-    let cancel = runtime.after(headTimeout, onSilence);
+    const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
+    const attempt: Attempt = { member, state: "waiting", isStarted: false, lostAt, reply: nextReply(), abort };
+    let cancelTimer = runtime.after(silence + uploadTime, onSilence);
+    const stopProbes = uploadTime > 0 ? monitorUpload(this.endpoints, member, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
     const listener = { onProgress, onRetryAfter, onStart };

@@ -1,6 +1,6 @@
 /**
  * Gets a client's commands applied exactly once. Each has a number in the client's session, and is sent until a member reports its outcome. One
- * batch is in flight at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last batch.
+ * batch is awaited at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last batch.
  */
 
 import { yieldTick } from "../../base/runtime.js";
@@ -8,6 +8,7 @@ import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
 import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
+import { SMALL_BODY_BYTES } from "../uploads.js";
 import { Attempts } from "./attempts.js";
 import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName } from "./errors.js";
@@ -23,6 +24,7 @@ interface Pending {
   readonly name: string;
   readonly input: Uint8Array;
   readonly key: string | null;
+  readonly timeout: number;
   readonly admission: Admission;
   readonly search: NameSearch;
   readonly resolve: (result: unknown) => void;
@@ -35,15 +37,21 @@ export class CommandSender {
   /** The commands without an outcome, in the order of their sequence numbers. */
   readonly #pending = new Set<Pending>();
   readonly #attempts: Attempts;
+  /** If the awaited batch is large, its commands without an outcome. The upload ends when all are given up. */
+  #uploading: Set<Pending> | undefined;
   #session = 0;
   #sequence = 0;
   #idleSince = 0;
   #isSending = false;
 
-  /** @param signal aborted when the client is closed */
+  /**
+   * @param timeout the default time limit of calls, in ms
+   * @param signal aborted when the client is closed
+   */
   constructor(
     private readonly endpoints: Endpoints,
     private readonly limits: CallLimits,
+    private readonly timeout: number,
     private readonly signal: AbortSignal,
   ) {
     this.#attempts = new Attempts(endpoints);
@@ -66,6 +74,7 @@ export class CommandSender {
         name,
         input,
         key,
+        timeout: options?.timeout ?? this.timeout,
         admission,
         search: new NameSearch(this.endpoints),
         resolve,
@@ -88,17 +97,22 @@ export class CommandSender {
       const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
       if (failure !== undefined) await this.#attempts.failed(failure, this.signal);
     }
+    this.#attempts.abort();
     this.#idleSince = runtime.timeOfDay();
     this.#isSending = false;
   }
 
   /** Opens a session. Returns the failure if another attempt is needed. */
   async #openSession(): Promise<Failure | undefined> {
-    const reply = await this.#attempts.send({ path: Path.SESSIONS, body: new Uint8Array(0), signal: this.signal });
-    if ("result" in reply) this.#session = reply.result as number;
-    else if (isTransient(reply)) return reply;
-    else for (const pending of this.#pending) this.#giveUp(pending, errorOf({ ...reply, definite: true }) as Error);
-    return undefined;
+    const { signal, timeout } = this;
+    const onReply = (reply: Reply) => {
+      if ("result" in reply) this.#session = reply.result as number;
+      else if (isTransient(reply)) return;
+      else for (const pending of this.#pending) this.#giveUp(pending, errorOf({ ...reply, definite: true }) as Error);
+      this.#attempts.abort();
+    };
+    const reply = await this.#attempts.send({ path: Path.SESSIONS, body: new Uint8Array(0), signal, timeout, onReply });
+    return this.#session === 0 && "error" in reply && isTransient(reply) ? reply : undefined;
   }
 
   /** Sends the next batch of commands. Returns the failure if another attempt is needed. */
@@ -110,10 +124,29 @@ export class CommandSender {
       commands: sent.map(({ input, key, name, sequence }) => [sequence, name, input, key]),
     };
     for (const pending of sent) pending.openAttempts++;
-    const reply = await this.#attempts.send({ path: Path.BATCH, body: encodeData(batch), signal: this.signal });
+    const body = encodeData(batch);
+    let received: { readonly failure: Failure | undefined } | undefined;
+    if (body.length > SMALL_BODY_BYTES) this.#uploading = new Set(sent);
+    const reply = await this.#attempts.send({
+      path: Path.BATCH,
+      body,
+      signal: this.signal,
+      timeout: Math.max(...sent.map(({ timeout }) => timeout)),
+      onReply: (each) => {
+        received = { failure: this.#receiveAll(sent, each) };
+      },
+    });
+    this.#uploading = undefined;
+    return received === undefined ? (reply as Failure) : received.failure;
+  }
+
+  /** Takes the reply to a batch, which may be overdue. Returns the failure if another attempt is needed. */
+  #receiveAll(sent: readonly Pending[], reply: Reply): Failure | undefined {
+    const before = this.#pending.size;
     const replies = "result" in reply ? (reply.result as Reply[]) : sent.map(() => reply);
     const failures = sent.flatMap((pending, at) => this.#receive(pending, replies[at] as Reply) ?? []);
     if (failures.length < sent.length) this.#attempts.succeeded();
+    if (this.#pending.size < before) this.#attempts.abort();
     if (failures.some(({ error }) => error === "session expired")) this.#dropSession();
     return failures.find(isUnknownName) ?? failures[0];
   }
@@ -132,18 +165,27 @@ export class CommandSender {
 
   #receive(pending: Pending, reply: Reply): Failure | undefined {
     if ("result" in reply) this.#remove(pending)?.resolve(reply.result);
-    else if (reply.thrown !== undefined || reply.error === "key reused") this.#remove(pending)?.reject(errorOf(reply));
+    else if (reply.thrown !== undefined) this.#remove(pending)?.reject(errorOf(reply));
     else {
-      if (reply.definite === true) pending.openAttempts--;
+      if (reply.definite === true && !this.#mayHideEffect(reply)) pending.openAttempts--;
       if (pending.search.continuesAfter(reply) || isTransient(reply) || reply.error === "session expired") return reply;
-      this.#giveUp(pending, errorOf(reply) as Error);
+      // The member advises a new key, with which the command could take effect twice.
+      const mayBeOwnKey = reply.error === "key reused" && pending.openAttempts > 0;
+      const message = mayBeOwnKey ? "its key is in use, perhaps by an earlier attempt of this call" : reply.message;
+      this.#giveUp(pending, errorOf({ ...reply, message }) as Error);
     }
     return undefined;
+  }
+
+  /** Whether a refusal may be that of a browser's own second request, although its first one was accepted. */
+  #mayHideEffect(failure: Failure): boolean {
+    return this.endpoints.mayResend && isTransient(failure) && failure.error !== "unreachable";
   }
 
   /** Forgets the session, and fails each command without a key that may have been applied: it could apply twice. */
   #dropSession(): void {
     this.#session = 0;
+    this.#attempts.abort();
     for (const pending of this.#pending) {
       if (pending.openAttempts > 0 && pending.key === null)
         this.#giveUp(pending, new Error("the cluster has dropped the client's session"));
@@ -162,6 +204,7 @@ export class CommandSender {
   #remove(pending: Pending): Pending | undefined {
     if (!this.#pending.delete(pending)) return undefined;
     this.limits.release(pending.admission);
+    if (this.#uploading?.delete(pending) === true && this.#uploading.size === 0) this.#attempts.abort();
     return pending;
   }
 }

@@ -71,7 +71,7 @@ export function connectOn<M extends Handlers>(
   const { maxPending = DEFAULT_MAX_PENDING, timeout = DEFAULT_TIMEOUT } = options;
   const open = new AbortController();
   const limits = new CallLimits(runtime, timeout, maxPending);
-  const commands = new CommandSender(endpoints, limits, open.signal);
+  const commands = new CommandSender(endpoints, limits, timeout, open.signal);
   const queries = new QuerySender(endpoints, limits, timeout, open.signal);
   const encode = (subject: string, input: unknown) => {
     if (open.signal.aborted) throw new StoppedError("the client is closed");

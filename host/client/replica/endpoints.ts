@@ -16,9 +16,12 @@ import {
 
 export const DEFAULT_ATTEMPT_TIMEOUT = 3500;
 /** The fraction of a call's time limit for which its member may be silent. The rest is enough for another member. */
-const BUSY_SHARE = 2 / 3;
-/** The fewest "unknown name" responses in a row that end a search: one URL may be a load balancer of many members. */
-const MIN_MISSES = 5;
+export const BUSY_SHARE = 2 / 3;
+/**
+ * The fewest "unknown name" responses in a row that end a search. A URL may be a load balancer that picks members at
+ * random. If one of three knows the name, one search in 25,000 misses it.
+ */
+const MIN_MISSES = 25;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
 /** A longer `Retry-After` is cut to this, which leaves a call further attempts within its default time limit. */
@@ -42,20 +45,19 @@ export type Fetch = (
 export interface FetchResponse {
   readonly status: number;
   readonly headers: { get(name: string): string | null };
-  readonly body: { getReader(): { read(): Promise<{ readonly value?: Uint8Array | undefined }> } } | null;
+  readonly body: {
+    getReader(): { read(): Promise<{ readonly value?: Uint8Array | undefined }>; cancel?(): unknown };
+  } | null;
 }
 
+/** The HTTP request of one attempt. */
 export interface EndpointRequest {
+  readonly method?: string;
   readonly path: string;
   readonly body: Uint8Array;
-  readonly signal: AbortSignal;
   readonly accept?: string;
-  /** Returns the ms of silence allowed from now on. Called after the head of the response, and after each part. */
-  readonly maxSilence?: () => number;
   /** Reads a response that is a stream of events. */
   readonly onEvents?: (chunks: AsyncIterable<Uint8Array>) => Promise<Reply>;
-  /** Receives each reply. With it, a silent request stays open until its signal is aborted, or another member starts the query. */
-  readonly onReply?: (reply: Reply) => void;
 }
 
 /** The part of a browser's `document` that the client uses. */
@@ -75,6 +77,8 @@ export interface Endpoints {
   readonly runtime: MemberRuntime;
   /** The browser's `document`. Set only if live queries pause while the page is hidden. */
   readonly page: Page | undefined;
+  /** Whether `fetch` may send a request twice by itself, as browsers do when a reused connection breaks. */
+  readonly mayResend: boolean;
 }
 
 /** The ms for which a member may be silent after it has started a call with this time limit. */
@@ -99,7 +103,7 @@ export class NameSearch {
 }
 
 export interface RequestListener {
-  /** Called when the member has started the query. */
+  /** Called when the member has started the query or the stream. */
   onStart(): void;
   /** Called when the head or a part of the response has arrived. */
   onProgress(): void;
@@ -111,10 +115,10 @@ export interface RequestListener {
 export async function sendRequest(
   { fetch, headers, runtime, urls }: Endpoints,
   member: number,
-  { accept = CBOR_TYPE, body, onEvents, path }: EndpointRequest,
+  { accept = CBOR_TYPE, body, method = "POST", onEvents, path }: EndpointRequest,
   limit: number,
   connection: AbortController,
-  { onProgress, onRetryAfter, onStart }: RequestListener,
+  listener?: RequestListener,
 ): Promise<Reply> {
   let isSent = false;
   try {
@@ -122,15 +126,20 @@ export async function sendRequest(
     const { signal } = connection;
     signal.throwIfAborted();
     isSent = true;
-    const init = { method: "POST", headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
+    const init = { method, headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
     const response = await fetch(urls[member] + path, init);
-    const chunks = chunksOf(response, onProgress);
+    const reader = response.body?.getReader();
+    // A wrapper of `fetch` may lose the signal: Node's `Request` follows it only until the request is collected.
+    const cancel = () => void Promise.resolve(reader?.cancel?.()).catch(() => undefined);
+    if (signal.aborted) cancel();
+    else signal.addEventListener("abort", cancel);
+    const chunks = chunksOf(async () => (await reader?.read())?.value, listener);
     const type = response.headers.get("content-type") ?? "";
-    if (type === CBOR_SEQUENCE_TYPE) onStart();
-    if (onEvents !== undefined && type.startsWith(EVENT_STREAM_TYPE))
-      return await onEvents(chunks).finally(() => connection.abort());
+    const isStream = onEvents !== undefined && type.startsWith(EVENT_STREAM_TYPE);
+    if (isStream || type === CBOR_SEQUENCE_TYPE) listener?.onStart();
+    if (isStream) return await onEvents(chunks).finally(() => connection.abort());
     const reply = await replyOf(response.status, type, chunks);
-    if ("error" in reply) onRetryAfter(retryAfterOf(response, reply, runtime.timeOfDay()));
+    if ("error" in reply) listener?.onRetryAfter(retryAfterOf(response, reply, runtime.timeOfDay()));
     return reply;
   } catch (error) {
     const { code = "", message } = Object((error as Error | undefined)?.cause ?? error) as {
@@ -154,11 +163,10 @@ function retryAfterOf({ headers }: FetchResponse, { error, status }: Failure, ti
 }
 
 /** Yields the chunks of a response's body. It calls `onProgress` before each wait for a chunk. */
-async function* chunksOf({ body }: FetchResponse, onProgress: () => void): AsyncGenerator<Uint8Array> {
-  const reader = body?.getReader();
+async function* chunksOf(read: () => Promise<Uint8Array | undefined>, listener?: RequestListener) {
   for (;;) {
-    onProgress();
-    const chunk = (await reader?.read())?.value;
+    listener?.onProgress();
+    const chunk = await read();
     if (chunk === undefined) return;
     yield chunk;
   }

@@ -2,20 +2,17 @@
  * Carries a client's live queries in one stream, because a browser opens only six connections to a server. When the list changes, the stream's
  * request is replaced by one with the new list, and with the digests of the results that need not be sent again.
  * A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
+ *
+ * On a slow link, old results pile up in sockets and proxies, where the member cannot skip them. So each event has the
+ * member's time, and the client replaces a request that lags. Results that are old all the same count as disconnected.
  */
 
 import { yieldTick } from "../../base/runtime.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
-import { DELAY_WINDOW_MS, RecentDelays } from "../../replica/calls/live/recent-delays.js";
+import { RecentDelays } from "../../replica/calls/live/recent-delays.js";
 import { eventsOf } from "../event-stream.js";
-import { Attempts } from "./attempts.js";
-import {
-  busyTimeoutOf,
-  DEFAULT_ATTEMPT_TIMEOUT,
-  type EndpointRequest,
-  type Endpoints,
-  type NameSearch,
-} from "./endpoints.js";
+import { type AttemptRequest, Attempts } from "./attempts.js";
+import { busyTimeoutOf, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.js";
 import { LoginMonitor } from "./login-monitor.js";
 import {
@@ -40,6 +37,10 @@ const ENDED: Failure = { status: 503, error: "unreachable", message: "the live q
  * wait ends only at an event or a heartbeat, because a silent member may be running a query.
  */
 const SETTLE_MS = 1000;
+/** A result that was on its way for longer than this makes the client drop the results behind it. */
+const MAX_LAG_MS = 5000;
+/** How long results count as fresh after the member has sent or confirmed them. */
+const FRESH_MS = 10_000;
 
 export interface LiveQuery {
   readonly name: string;
@@ -52,8 +53,8 @@ export interface LiveQuery {
   /** The stream that carries the query; undefined once the query has ended. */
   stream: LiveStream | undefined;
   onResult(data: string): void;
-  /** Called when the query's member is lost, or its page is hidden. The query will resume. */
-  onInterruption(): void;
+  /** Tells the reader whether the latest result is up to date. If not, the query will resume. */
+  report(isConnected: boolean): void;
   onError(error: unknown): void;
 }
 
@@ -63,14 +64,18 @@ interface StreamRequest {
   readonly queries: readonly LiveQuery[];
   /** The queries without a result or a failure in this request. */
   readonly unanswered: Set<LiveQuery>;
+  /** The queries that have a result in this request, and have not failed since. */
+  readonly served: Set<LiveQuery>;
+  /** The queries that the request before had too. A change of the list waits for them, or it could hide a failure. */
+  readonly repeated: ReadonlySet<LiveQuery>;
   readonly replaced: AbortController;
   /** The ms for which a member may be silent while it runs one of the queries. */
   readonly busyTimeout: number;
   /** Whether the request has had the time for its first results, so that it may be replaced. */
   isSettled: boolean;
-  /** The silences that the member has announced for its slow queries. */
+  /** The silences to expect, because the member has announced slow queries, or a first result was slow. */
   readonly silences: RecentDelays;
-  /** The time of the last event or heartbeat. */
+  /** The time of the last event or heartbeat; before the first, that of the request. */
   lastEventAt: number;
   /** The pause after the first query that has failed and needs another request. */
   retry: Promise<void> | undefined;
@@ -99,6 +104,10 @@ export class LiveStream {
   readonly #emptied = new AbortController();
   #bytes = 0;
   #request: StreamRequest | undefined;
+  #lastQueries: readonly LiveQuery[] = [];
+  /** Whether the results are too old to count as connected. */
+  #isStale = false;
+  #cancelExpiry: (() => void) | undefined;
   /** Whether the request has an old list of queries, or one of its queries is due for another attempt. */
   #isOutdated = false;
   /** Ends the stream's pause for a hidden page. */
@@ -134,12 +143,15 @@ export class LiveStream {
 
   #remove(query: LiveQuery): void {
     query.stream = undefined;
+    this.#request?.served.delete(query);
     this.#queries.delete(query);
     this.#bytes -= query.input.length;
     if (this.#queries.size > 0) return;
     this.onEmpty?.();
     this.#emptied.abort();
     this.#request?.replaced.abort();
+    this.attempts.abort();
+    this.#cancelExpiry?.();
   }
 
   #outdate(): void {
@@ -160,7 +172,7 @@ export class LiveStream {
 
   /** Pauses the stream's queries. Resolves when the page is shown, or the list of queries changes. */
   #pause(): Promise<void> {
-    for (const query of this.#queries) query.onInterruption();
+    for (const query of this.#queries) query.report(false);
     return new Promise((resolve) => {
       this.#resume = resolve;
     });
@@ -187,19 +199,22 @@ export class LiveStream {
     const request: StreamRequest = {
       queries,
       unanswered: new Set(this.#queries),
+      served: new Set(),
+      repeated: new Set(this.#lastQueries),
       replaced: new AbortController(),
       busyTimeout: Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout))),
       isSettled: false,
       silences: new RecentDelays(this.endpoints.runtime),
-      lastEventAt: 0,
+      lastEventAt: this.endpoints.runtime.now(),
       retry: undefined,
     };
+    this.#lastQueries = queries;
     [this.#request, this.#isOutdated] = [request, false];
-    const reply = await this.attempts.send(this.#endpointRequestOf(request));
+    const reply = await this.attempts.send(this.#attemptRequestOf(request));
     this.#request = undefined;
     if (request.replaced.signal.aborted) {
       const left = request.lastEventAt + request.silences.longest - this.endpoints.runtime.now();
-      if (left > 0 && request.retry === undefined) this.attempts.stay(Math.ceil(left));
+      if (left > this.endpoints.attemptTimeout && request.retry === undefined) this.attempts.stay(Math.ceil(left));
       return;
     }
     const failure = "result" in reply ? ENDED : reply;
@@ -212,34 +227,32 @@ export class LiveStream {
     await (request.retry ?? this.attempts.failed(failure, signal));
   }
 
-  #endpointRequestOf(request: StreamRequest): EndpointRequest {
-    const { attemptTimeout, runtime } = this.endpoints;
+  /** The ms for which a member may be silent after the first results. The default leaves room for the heartbeats. */
+  #maxSilenceOf({ silences }: StreamRequest): number {
+    return Math.max(DEFAULT_ATTEMPT_TIMEOUT, this.endpoints.attemptTimeout, silences.longest);
+  }
+
+  #attemptRequestOf(request: StreamRequest): AttemptRequest {
     const queries = request.queries.map(streamQueryOf);
     const [[name, input, consistency]] = queries as [StreamQuery];
-    const begun = runtime.now();
-    let answeredAt: number | undefined;
-    const maxSilence = () => {
-      if (request.unanswered.size > 0) return request.busyTimeout;
-      answeredAt ??= runtime.now();
-      // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
-      const atFirst = runtime.now() - answeredAt < DELAY_WINDOW_MS ? Math.ceil(2 * (answeredAt - begun)) : 0;
-      return Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, atFirst, request.silences.longest);
-    };
     const isShared = this.route === "shared";
     return {
       path: isShared ? WATCH_MANY_PATH : queryPathOf(Path.WATCH, name, consistency),
       body: isShared ? encodeData({ queries }) : input,
       signal: request.replaced.signal,
-      maxSilence,
-      onEvents: (chunks) => this.#read(request, chunks),
+      timeout: Math.max(...request.queries.map(({ timeout }) => timeout)),
+      maxSilence: () => (request.unanswered.size > 0 ? request.busyTimeout : this.#maxSilenceOf(request)),
+      onEvents: async (chunks) => (request === this.#request ? this.#read(request, chunks) : ENDED),
     };
   }
 
   async #read(request: StreamRequest, chunks: AsyncIterable<Uint8Array>): Promise<Reply> {
     const { runtime } = this.endpoints;
     const settledAt = runtime.now() + SETTLE_MS;
+    // The difference between the two clocks, as the quickest event has shown it.
+    let offset = Number.POSITIVE_INFINITY;
     this.#login.reset();
-    for await (const { data, event, id = 0 } of eventsOf(chunks)) {
+    for await (const { comment, data, event, id = 0 } of eventsOf(this.#timed(request, chunks))) {
       if (event === RENEW_EVENT) request.replaced.abort();
       // Results that arrive after those of the next request would be older.
       if (request !== this.#request || request.replaced.signal.aborted) break;
@@ -248,18 +261,53 @@ export class LiveStream {
         request.silences.record(Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), request.busyTimeout));
         continue;
       }
+      // A member of 1.1.0 sends no times, and nor does the stream of a single query.
+      const delay = request.lastEventAt - Number(comment);
+      if (delay < offset) offset = delay;
+      const lag = Number.isNaN(delay) ? 0 : delay - offset;
       const query = request.queries[Number(id)];
       const payload = event === UNCHANGED_EVENT ? query?.latest : data;
-      if (payload && query?.stream === this) this.#onEvent(request, query, event, payload);
+      const isAnswer = payload && query?.stream === this;
+      if (isAnswer) request.unanswered.delete(query);
+      const unanswered = [...request.unanswered];
+      if (unanswered.every(({ latest }) => latest === undefined)) this.#confirm(request, lag);
+      if (isAnswer) this.#onEvent(request, query, event, payload);
       this.#pauseOrResume();
-      if (request.unanswered.size === 0 || request.lastEventAt >= settledAt) this.#settle(request);
+      if (isAnswer && lag > MAX_LAG_MS && unanswered.length === 0) this.#outdate();
+      const canWait = (each: LiveQuery) => request.lastEventAt >= settledAt && !request.repeated.has(each);
+      if (unanswered.every(canWait)) this.#settle(request);
     }
     return ENDED;
   }
 
+  /** Passes a response's chunks on. A query that has silenced its member before its first result will do so again. */
+  async *#timed(request: StreamRequest, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let last = request.lastEventAt;
+    for await (const chunk of chunks) {
+      const now = this.endpoints.runtime.now();
+      if (request.unanswered.size > 0) request.silences.record(Math.ceil(2 * (now - last)));
+      last = now;
+      yield chunk;
+    }
+  }
+
+  /** Records that the results were up to date `lag` ms ago. */
+  #confirm(request: StreamRequest, lag: number): void {
+    const left = Math.ceil(Math.max(FRESH_MS, this.#maxSilenceOf(request)) - lag);
+    this.#cancelExpiry?.();
+    this.#setStale(left <= 0);
+    if (left > 0) this.#cancelExpiry = this.endpoints.runtime.after(left, () => this.#setStale(true));
+  }
+
+  #setStale(isStale: boolean): void {
+    if (isStale === this.#isStale) return;
+    this.#isStale = isStale;
+    for (const query of this.#queries) query.report(!isStale && this.#request?.served.has(query) === true);
+  }
+
   #onEvent(request: StreamRequest, query: LiveQuery, event: string, data: string): void {
-    request.unanswered.delete(query);
     if (event === FAILURE_EVENT) {
+      request.served.delete(query);
       const failure = decodeEvent(data) as Failure;
       if (!this.#onFailure(query, failure)) return;
       // The other queries go on during the pause.
@@ -268,6 +316,8 @@ export class LiveStream {
       });
     } else {
       query.search.continuesAfter(undefined);
+      request.served.add(query);
+      query.report(!this.#isStale);
       query.onResult(data);
       if (request.unanswered.size === 0 && request.retry === undefined) this.attempts.succeeded();
     }
@@ -279,14 +329,14 @@ export class LiveStream {
     if (this.route === "shared" && lacksRoute) {
       this.#remove(query);
       new LiveStream(this.endpoints, "single").add(query);
-    } else if (failure === ENDED) query.onInterruption();
+    } else if (failure === ENDED) query.report(false);
     else this.#onFailure(query, failure);
   }
 
   /** Handles the failure of a live query. Returns whether the query is tried again. */
   #onFailure(query: LiveQuery, failure: Failure): boolean {
     if (query.search.continuesAfter(failure) || isRetried(query, failure)) {
-      query.onInterruption();
+      query.report(false);
       return true;
     }
     this.#fail(query, failure);

@@ -18,6 +18,8 @@ const FIELDS = [
   "pauseWhenHidden",
 ];
 const CREDENTIALS: readonly unknown[] = [undefined, "omit", "same-origin", "include"];
+/** These globals show a page, a browser's worker, or Deno. Their `fetch` may repeat a POST. */
+const RESENDING_GLOBALS = ["document", "importScripts", "XMLHttpRequest", "Deno"];
 const MAX_ATTEMPT_TIMEOUT = 3_600_000;
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
@@ -71,6 +73,7 @@ export function endpointsOf(
     attemptTimeout,
     runtime,
     page: options.pauseWhenHidden === true ? (globalThis as { document?: Page }).document : undefined,
+    mayResend: RESENDING_GLOBALS.some((name) => name in globalThis),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { StoppedError } from "../../node/errors.js";
 import { type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
+import { interruptible } from "../../replica/calls/live/interruptible.js";
 import type { QueryOptions } from "../../replica/calls/queries.js";
 import { Attempts } from "./attempts.js";
 import { busyTimeoutOf, type Endpoints, NameSearch } from "./endpoints.js";
@@ -11,7 +12,7 @@ import { CBOR_SEQUENCE_TYPE, CBOR_TYPE, Path, type Reply } from "./protocol.js";
 
 /** The options of one live query of a client. */
 export interface WatchOptions extends QueryOptions {
-  /** Called with true when a member begins to send results, and with false when it is lost, so that the last result may be out of date. */
+  /** Called with true when the results are up to date, and with false when the member is lost or the results lag. */
   readonly onConnection?: ((isConnected: boolean) => void) | undefined;
 }
 
@@ -42,12 +43,14 @@ export class QuerySender {
     const { signal } = call;
     const end = (reason: Error | Reply) => call.abort(reason);
     const release = this.#admit(name, body, options, end, () => attempts.obstacle);
+    const timeout = options?.timeout ?? this.timeout;
     const request = {
       path: queryPathOf(Path.QUERY, name, options?.consistency),
       body,
       signal,
+      timeout,
       accept: `${CBOR_SEQUENCE_TYPE}, ${CBOR_TYPE}`,
-      maxSilence: () => busyTimeoutOf(endpoints, options?.timeout ?? this.timeout),
+      maxSilence: () => busyTimeoutOf(endpoints, timeout),
       onReply: (reply: Reply) => void (("result" in reply || reply.thrown !== undefined) && end(reply)),
     };
     this.#running.add(end);
@@ -64,8 +67,12 @@ export class QuerySender {
     throw errorOf({ ...outcome, definite: true });
   }
 
-  async *watch(name: string, input: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
-    const hasEnded = () => this.signal.aborted || options?.signal?.aborted === true;
+  watch(name: string, input: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
+    return interruptible(({ signal }) => this.#watch(name, input, options, signal));
+  }
+
+  async *#watch(name: string, input: Uint8Array, options: WatchOptions | undefined, left: AbortSignal) {
+    const hasEnded = () => this.signal.aborted || left.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
     const watcher = new Watcher(name, input, options?.timeout ?? this.timeout, options, new NameSearch(this.endpoints));
     const expire = (error: Error) => watcher.onError(error);
@@ -74,6 +81,7 @@ export class QuerySender {
     const end = () => watcher.end();
     this.#running.add(end);
     options?.signal?.addEventListener("abort", end);
+    left.addEventListener("abort", end);
     this.#streams.add(watcher);
     try {
       for (let yielded: string | undefined; !hasEnded(); ) {
@@ -135,17 +143,12 @@ class Watcher implements LiveQuery {
 
   onResult(data: string): void {
     this.latest = data;
-    this.#report(true);
     this.#notify();
-  }
-
-  onInterruption(): void {
-    this.#report(false);
   }
 
   onError(error: unknown): void {
     this.failure = { error };
-    this.#report(false);
+    this.report(false);
     this.end();
   }
 
@@ -160,7 +163,7 @@ class Watcher implements LiveQuery {
     this.#wake?.();
   }
 
-  #report(isConnected: boolean): void {
+  report(isConnected: boolean): void {
     // An error of the listener must not pass for one of the connection.
     if (isConnected !== this.#isConnected) queueMicrotask(() => this.options?.onConnection?.(isConnected));
     this.#isConnected = isConnected;

@@ -11,6 +11,7 @@
  */
 
 import { equalBytes } from "../../base/bytes.js";
+import { expectObject } from "../../base/checks.js";
 import { invariant } from "../../base/invariant.js";
 import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import { allowManyListeners } from "../../base/system.js";
@@ -22,7 +23,8 @@ import type { Notices } from "../notices.js";
 import type { Entry } from "../state/entry.js";
 import type { ChangeListener } from "../state/interpreter.js";
 import { decodeOutcome } from "../state/outcome.js";
-import type { CallerOption } from "./limits.js";
+import { type CallerOption, checkSignal } from "./limits.js";
+import { interruptible } from "./live/interruptible.js";
 import { LagMonitor } from "./live/lag-monitor.js";
 import { RefreshQueue } from "./live/refresh-queue.js";
 import { Subscription, type Watcher, type WatchResult } from "./live/subscription.js";
@@ -60,8 +62,24 @@ export class Watches implements ChangeListener {
   }
 
   /** Yields the results of a live query as values. Each watcher gets its own copy. */
-  async *values(name: string, input: unknown, options?: QueryOptions & CallerOption): AsyncGenerator<unknown, void> {
-    for await (const { bytes } of this.results(name, input, options)) yield decodeData(bytes);
+  values(name: string, input: unknown, options?: QueryOptions & CallerOption): AsyncGenerator<unknown, void> {
+    return interruptible((left) => this.#values(left, name, input, options));
+  }
+
+  async *#values(left: AbortController, name: string, input: unknown, options: QueryOptions & CallerOption = {}) {
+    expectObject(`query "${name}" takes one input and then options, but its second argument`, options);
+    const { signal } = options;
+    const leave = () => left.abort(signal?.reason);
+    checkSignal(signal);
+    if (signal !== undefined) allowManyListeners(signal);
+    if (signal?.aborted === true) leave();
+    signal?.addEventListener("abort", leave);
+    try {
+      const results = this.results(name, input, { ...options, signal: left.signal });
+      for await (const { bytes } of results) yield decodeData(bytes);
+    } finally {
+      signal?.removeEventListener("abort", leave);
+    }
   }
 
   /**

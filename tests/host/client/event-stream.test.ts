@@ -14,7 +14,7 @@ test.each([1, 2, 3, 7, 1000])("in chunks of %i bytes", async (size) => {
     STREAM.subarray(at * size, (at + 1) * size),
   );
   expect(await Readable.from(eventsOf(Readable.from(chunks))).toArray()).toEqual([
-    { id: "1", event: "", data: "" },
+    { id: "1", event: "", data: "", comment: "a comment" },
     { id: undefined, event: "put", data: DATA },
     { id: "2", event: "delete", data: "{}" },
     { id: "3", event: "", data: "" },

@@ -3,7 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, NotAppliedError } from "../../../../host/client/replica/index.js";
-import { CBOR_TYPE } from "../../../../host/client/replica/protocol.js";
+import { CBOR_TYPE, type Failure } from "../../../../host/client/replica/protocol.js";
 import { decodeData } from "../../../../host/machine/codec.js";
 import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
 
@@ -150,7 +150,7 @@ describe.each(["commands", "queries"] as const)("a new name of %s", (kind) => {
   });
 
   it("is found behind a load balancer", async () => {
-    const replies = [UNKNOWN_NAME, UNKNOWN_NAME, { result: 7 }];
+    const replies = [...new Array(24).fill(UNKNOWN_NAME), { result: 7 }];
     expect((await call(() => replies.shift(), ["http://balancer"])).value).toBe(7);
   });
 
@@ -165,6 +165,40 @@ describe.each(["commands", "queries"] as const)("a new name of %s", (kind) => {
     expect(value).toBeInstanceOf(NotAppliedError);
     expect(String(value)).toContain("no such name");
   });
+});
+
+describe("a command's error", () => {
+  const LOST: Failure = { status: 504, error: "outcome unknown", message: "no majority", definite: false };
+  const REUSED: Failure = { status: 422, error: "key reused", message: "use a new key", definite: true };
+  const BAD_INPUT: Failure = { status: 400, error: "bad input", message: "no number", definite: true, issues: [] };
+
+  it.each([
+    ["Node", "NotAppliedError", [BUSY]],
+    ["Node", "KeyReusedError", [BUSY, REUSED]],
+    ["Node", "OutcomeUnknownError", [LOST, REUSED]],
+    ["document", "OutcomeUnknownError", [BUSY]],
+    ["Deno", "OutcomeUnknownError", [BUSY]],
+    ["importScripts", "OutcomeUnknownError", [BUSY, BAD_INPUT]],
+    ["document", "InputError", [BAD_INPUT]],
+  ])("with %s is %s (%#)", async (global, name, failures) => {
+    if (global !== "Node") vi.stubGlobal(global, {});
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const replies = [{ result: 1 }, ...failures];
+    const { client } = scriptedClient((request) => request.reply(replies.shift() ?? BUSY));
+    const [error] = await Promise.all([outcomeOf(client.commands.add(1, { key: "k" })), pass(31_000)]);
+    expect(error).toMatchObject({ name });
+    expect(String(error).includes("new key")).toBe(name === "KeyReusedError");
+  });
+});
+
+it("a cluster that needs 10 s for each commit gets that time", async () => {
+  const { client } = scriptedClient((request) => {
+    const limit = Number(request.init.headers["metalraft-timeout"]);
+    const result = request.url.endsWith("sessions") ? 1 : [{ result: 7 }];
+    setTimeout(() => request.reply(limit < 10_000 ? BUSY : { result }), Math.min(limit, 10_000));
+  });
+  const [result] = await Promise.all([client.commands.add(1, { timeout: 60_000 }), pass(60_000)]);
+  expect(result).toBe(7);
 });
 
 describe("a request", () => {

@@ -10,7 +10,9 @@ import {
   OutcomeUnknownError,
   StoppedError,
 } from "../../../../host/client/replica/index.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { serveReplica } from "../../../../host/server/index.js";
+import { until } from "../../../support/clocks.js";
 import { type counter, serve } from "../../server/replica/served.js";
 
 function open(urls: string | string[], options: ClientOptions = {}) {
@@ -18,6 +20,8 @@ function open(urls: string | string[], options: ClientOptions = {}) {
   onTestFinished(() => client.close());
   return client;
 }
+
+const liveQueriesOf = (replica: unknown) => (replica as RunningReplica).calls.stats().liveQueries;
 
 /** Loses the responses to the batches for which `isLost` returns true. */
 const losing =
@@ -93,6 +97,33 @@ describe("a client", () => {
     );
     close();
     expect(await calls).toEqual([StoppedError, StoppedError, { done: true }]);
+  });
+
+  it.each(["client", "replica"])("or a replica ends a waiting live query at return() and throw(): %s", async (kind) => {
+    const { replica, url } = await serve();
+    const { watch } = kind === "client" ? open(url) : replica;
+    const [returned, thrown] = [watch.count(1), watch.count(2)];
+    await Promise.all([returned.next(), thrown.next()]);
+    const waiting = Promise.all([returned.next(), thrown.next()]);
+    await returned.return();
+    await expect(thrown.throw(new Error("left"))).rejects.toThrow("left");
+    expect(await waiting).toEqual([{ done: true }, { done: true }]);
+    await until(() => liveQueriesOf(replica) === 0);
+  });
+
+  it.each(["before", "after"])("ends a stream %s its head, although its fetch ignores the signal", async (when) => {
+    const { replica, url } = await serve();
+    const client = open(url, {
+      async fetch(target, init) {
+        const response = await fetch(target, { ...init, signal: null });
+        await until(() => liveQueriesOf(replica) === 1);
+        if (when === "before") client.close();
+        return response;
+      },
+    });
+    expect((await client.watch.count().next()).done).toBe(when === "before");
+    client.close();
+    await until(() => liveQueriesOf(replica) === 0);
   });
 
   it("is bundled for a browser without the core", async () => {

@@ -67,6 +67,41 @@ it("gives results, and leaves a dead member, while the list changes all the time
   expect(requests.length).toBeLessThan(12);
 });
 
+it.each(["linearizable", "local"] as const)(
+  "leaves a cut-off member while %s queries come and go",
+  async (consistency) => {
+    const { client, requests } = scriptedClient((request) => {
+      if (requests.length === 1) return answerAll(request);
+      if (request.url.startsWith("http://b")) return request.begin().event(0, "newer");
+      const later = (ms: number, send: () => void) => setTimeout(() => request.init.signal.aborted || send(), ms);
+      request.begin();
+      later(1500, () => request.write(":\n\n"));
+      for (const [id, [, , asked]] of request.queries.entries()) {
+        if (asked === "local") request.event(id, "old");
+        else later(2000, () => request.event(id, BUSY, FAILURE_EVENT));
+      }
+    });
+    const { log } = follow(client.watch.one);
+    for (let row = 0; row < 4; row++) {
+      await pass(1000);
+      follow(client.watch.two, row, { consistency });
+    }
+    expect(log).toEqual([true, "one", false, true, "newer"]);
+  },
+);
+
+it("is disconnected while a new request does not confirm the results", async () => {
+  const { client, last } = scriptedClient((request) => request.begin());
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  last().event(0, 1).write("event: renew\ndata:\n\n");
+  await pass(10_100);
+  expect(log).toEqual([true, 1, false]);
+  last().write("id: 0\nevent: unchanged\ndata:\n\n");
+  await pass(10);
+  expect(log).toEqual([true, 1, false, true]);
+});
+
 it("ends only the query that has failed, and tries a busy one again", async () => {
   const { asked, client, last } = scriptedClient();
   const [healthy, refused, busy] = [1, 2, 3].map((input) => follow(client.watch.one, input).log);
@@ -89,7 +124,7 @@ it("looks for a new name at each member, and then gives up only that query", asy
   });
   const [known, unknown] = [follow(client.watch.one), follow(client.watch.two)];
   await pass(1000);
-  expect([asked(), known.log, unknown.log]).toEqual(["abcab", [true, "one"], ["error 404"]]);
+  expect([asked(), known.log, unknown.log]).toEqual([`${"abc".repeat(8)}a`, [true, "one"], ["error 404"]]);
 });
 
 it("waits for a slow first result, and expects that query to be slow again", async () => {
