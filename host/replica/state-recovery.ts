@@ -91,10 +91,7 @@ export class StateRecovery {
     const { interpreter, node, peers } = this.context;
     if (peers().length === 0 && node.roles() !== 0) return false;
     const reason = cause instanceof StateNeededError ? cause.reason : describeError(cause);
-    const isReplaced = await this.options.replacement.replace(
-      Math.max(interpreter.index, interpreter.storedIndex),
-      reason,
-    );
+    const isReplaced = await this.options.replacement.replace(interpreter.heldIndex, reason);
     if (isReplaced) this.#damagedAt = undefined;
     return isReplaced;
   }

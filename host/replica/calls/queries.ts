@@ -205,7 +205,7 @@ export class QueryRunner {
   /** Whether the state still lacks commands that this member had completed before its restart. */
   #isReplaying(): boolean {
     const { hasSynced, interpreter, replayEnd } = this.#options;
-    return Math.max(interpreter.index, interpreter.storedIndex) < replayEnd && !hasSynced();
+    return interpreter.heldIndex < replayEnd && !hasSynced();
   }
 
   #retry(pending: Pending): void {

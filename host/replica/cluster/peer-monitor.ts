@@ -108,8 +108,7 @@ export class PeerMonitor {
 
   async poll(peer: NodeId): Promise<ProgramStatus | undefined> {
     const before = this.#statuses.get(peer);
-    const { index, journal, resumedAt } = this.#context.interpreter;
-    const next = Math.max(index, journal.last, resumedAt) + 1;
+    const next = this.#context.interpreter.reachedIndex + 1;
     const poll = { status: this.#options.ownStatus(), range: this.#nextRange(peer, before), next };
     const response = await this.#ask(peer, poll);
     if (response === undefined) {

@@ -64,7 +64,7 @@ export class EarlierPrograms {
   prepareReplay(): Promise<void> {
     const { interpreter, record } = this.context;
     const { joinedAt = Number.POSITIVE_INFINITY } = record.facts;
-    const hasJoined = Math.max(interpreter.index, interpreter.storedIndex) >= joinedAt;
+    const hasJoined = interpreter.heldIndex >= joinedAt;
     if (this.#state === "new" && hasJoined) this.#enter(this.#stateOnReturn);
     return this.#state === "resumed" ? this.#borrowOutcomes() : this.#takeState();
   }
@@ -130,7 +130,7 @@ export class EarlierPrograms {
       const statuses = await this.#pollSources();
       const index = Math.max(0, ...statuses.map(replayStartOf));
       const isSettled = statuses.some(hasState) || !statuses.includes(undefined);
-      const mustCopy = index > Math.max(interpreter.index, interpreter.storedIndex);
+      const mustCopy = index > interpreter.heldIndex;
       if (mustCopy ? await this.replacement.replace(index) : isSettled) break;
       this.#enter("waiting");
       const hint =

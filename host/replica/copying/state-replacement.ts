@@ -99,7 +99,7 @@ export class StateReplacement {
         if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
         if (!(await succeeds(record.durable()))) continue;
         await wrong.prepare?.();
-        const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
+        const index = interpreter.reachedIndex;
         const hasSource = source !== undefined && peers().includes(source);
         const isCopied = await (hasSource
           ? this.#transfer.receiveOnce(source, index)

@@ -52,8 +52,7 @@ export class PreviousGuard {
   ) {
     const { interpreter, machine, record } = context;
     const { hasWrongState, program } = record.facts;
-    const applied = Math.max(interpreter.journal.last, interpreter.storedIndex);
-    this.#since = program?.version === machine.version ? program.since : applied;
+    this.#since = program?.version === machine.version ? program.since : interpreter.reachedIndex;
     this.#state = hasWrongState === true ? "healing" : "sound";
   }
 

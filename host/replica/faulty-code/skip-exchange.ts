@@ -37,7 +37,7 @@ export class SkipExchange implements PeerSubscriber {
 
   #consider(peer: NodeId, index: number, seedLow: number): void {
     const { id, interpreter } = this.context;
-    const { journal, storedIndex } = interpreter;
+    const { journal } = interpreter;
     const { stalled } = this.stalls;
     const skips = `member ${peer} skips the command at index ${index}`;
     const outcome = journal.isBorrowed(index) ? undefined : journal.find({ seedLow }, index);
@@ -47,7 +47,7 @@ export class SkipExchange implements PeerSubscriber {
       this.#tell("skip-differs", `${skips}, which member ${id} has applied: ${hint}`);
     } else if (stalled?.kind === "command" && stalled.index === index) {
       this.#tell("command-skipped", `${skips}: restart member ${id}, which then skips it too`);
-    } else if (outcome === SKIPPED || index > Math.max(interpreter.index, storedIndex)) {
+    } else if (outcome === SKIPPED || index > interpreter.heldIndex) {
       // Of two decisions for one index, only one can match the log. The operator's on this member stays.
       if (interpreter.skips.all?.[index] !== undefined) return;
       interpreter.skips.add({ [index]: seedLow });

@@ -7,7 +7,7 @@
  * Its indexes are in this order whenever it reports:
  *
  *   #notifiedAt <= changedAt <= index        completedIndex, #logIndex, #adoptedIndex, #isolatedIndex <= index
- *   #storedIndex <= resumedAt <= the greater of index and #storedIndex
+ *   #storedIndex <= resumedAt <= heldIndex <= reachedIndex
  */
 
 import { FieldReader, FieldWriter } from "../../base/bytes.js";
@@ -246,9 +246,34 @@ export class Interpreter {
     return this.#time;
   }
 
+  /** The state holds all entries up to this index, whether this run has applied them or a durable store had them. */
+  get heldIndex(): number {
+    return Math.max(this.index, this.#storedIndex);
+  }
+
+  /** The furthest index that this member has reached in any run. During a replay, the state lags behind it. */
+  get reachedIndex(): number {
+    return Math.max(this.index, this.resumedAt, this.journal.last);
+  }
+
+  /** The index at which the state was last changed or loaded. That change may still be in progress, and may fail. */
+  get modifiedIndex(): number {
+    return Math.max(this.changedAt, this.resumedAt);
+  }
+
+  /** Like {@link modifiedIndex}, but without a change that may still fail. */
+  get confirmedIndex(): number {
+    return Math.min(this.modifiedIndex, this.#finishedIndex);
+  }
+
+  /** All entries up to this index have finished: in this run, or before the state was loaded. */
+  get #finishedIndex(): number {
+    return Math.max(this.completedIndex, this.resumedAt);
+  }
+
   /** Whether the state has entries that the log has yet to pass on. */
   get isAhead(): boolean {
-    return Math.max(this.index, this.#storedIndex) > this.#logIndex;
+    return this.heldIndex > this.#logIndex;
   }
 
   /** The index of the last entry whose effect the store held when it was opened or restored. */
@@ -331,7 +356,7 @@ export class Interpreter {
     if (this.hasOutcome({ seedLow }, index) || this.skips.has({ seedLow }, index)) return "finished";
     // A damaged record may have lost the rule.
     if (this.journal.find({ seedLow }, index) === SKIPPED) return "open";
-    return Math.max(this.completedIndex, this.resumedAt) >= index ? "finished" : "open";
+    return this.#finishedIndex >= index ? "finished" : "open";
   }
 
   responsesOf(session: number): ReadonlyMap<number, Uint8Array | null> | undefined {
@@ -358,7 +383,7 @@ export class Interpreter {
     invariant(this.#notifiedAt <= changedAt && changedAt <= index, "a change is applied before it is reported");
     invariant(furthest <= index, "the applied index never goes back");
     invariant(this.#storedIndex <= resumedAt, "a stored state counts as loaded");
-    invariant(resumedAt <= Math.max(index, this.#storedIndex), "a loaded state is applied or stored");
+    invariant(resumedAt <= this.heldIndex, "a loaded state is applied or stored");
   }
 
   /** A snapshot of everything but the machine's state, as of this call. The pieces are made on demand. */

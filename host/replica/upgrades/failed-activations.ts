@@ -45,7 +45,7 @@ export class FailedActivations implements PeerSubscriber {
     for (const [key, theirs] of Object.entries(failedActivations)) {
       const index = Number(key);
       const own = record.facts.failedActivations?.[index];
-      if (own === theirs || index <= Math.max(interpreter.changedAt, interpreter.resumedAt)) continue;
+      if (own === theirs || index <= interpreter.modifiedIndex) continue;
       const givesUp = own === undefined && this.isCopying() && !this.#hasPassedBefore(index);
       const isCancelled = theirs === "cancelled" && (own === undefined || this.isCopying());
       if (givesUp || isCancelled) this.#keep(index, theirs).catch(() => undefined);
@@ -59,9 +59,8 @@ export class FailedActivations implements PeerSubscriber {
 
   status(): Pick<ProgramStatus, "failedActivations" | "stateIndex"> {
     const { interpreter, record } = this.context;
-    const { changedAt, completedIndex, resumedAt } = interpreter;
     const { migratedAt = 0 } = record.facts;
-    const index = Math.max(resumedAt, Math.min(changedAt, completedIndex));
+    const index = interpreter.confirmedIndex;
     const isNoted = migratedAt === (record.durableFacts.migratedAt ?? 0);
     return {
       failedActivations: record.durableFacts.failedActivations,
@@ -72,7 +71,7 @@ export class FailedActivations implements PeerSubscriber {
   /** Makes sure that a failed migration can be undone. It runs in the machine's queue, before an activation. */
   async prepare({ bytes, index }: QueuedEntry): Promise<void> {
     const { interpreter, record } = this.context;
-    if (index <= Math.max(interpreter.index, interpreter.storedIndex)) return;
+    if (index <= interpreter.heldIndex) return;
     if (record.facts.failedActivations?.[index] !== undefined) return;
     const activation = decodeData(decodeEntry(bytes).body) as Activation;
     if (this.#hasPassedBefore(index) && !this.rehearsals.hasPassed(activation.version)) return;

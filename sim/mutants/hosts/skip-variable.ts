@@ -12,7 +12,7 @@ const ROWS: readonly (readonly [name: string, rule: string, title: string, file:
   ["undoes-an-outcome", "A value is ignored if its entry has an outcome.", "takes the transactions",
     INTERPRETER, "this.hasOutcome({ seedLow }, index)", "false"],
   ["undoes-a-stored-command", "A value is ignored if the store holds its entry.", "only the store knows",
-    INTERPRETER, "Math.max(this.completedIndex, this.resumedAt) >= index", "false"],
+    INTERPRETER, "this.#finishedIndex >= index", "false"],
   ["asks-no-peer", "A member copies the state of a peer that has finished the command.", "hung on one member",
     AGREEMENT, '(await this.#askPeers(index, seed)).includes("finished")', "false"],
   ["needs-no-majority", "A member waits for the verdicts of a majority.", "before a majority",
