@@ -43,6 +43,24 @@ export function isResyncSource(context: ProgramContext): boolean {
   );
 }
 
+/** The peers that a member must ask before it takes a decision outside the log. */
+export interface PeersToAsk {
+  /** The leader comes first. A member that joins knows its leader before it knows the members. */
+  readonly ids: readonly NodeId[];
+  /**
+   * Whether there can be no others. A member that joins lacks the list until it has the entry that adds it, and the
+   * next leader may take back a removal that is not committed.
+   */
+  readonly isComplete: boolean;
+}
+
+/** Says whom to ask at present. Call it again for each attempt, because members come and go during a wait. */
+export function peersToAsk({ id, node, peers }: ProgramContext): PeersToAsk {
+  const { changePending, leader } = node.status;
+  const ids = [...new Set([leader, ...peers()])].filter((peer) => peer !== 0 && peer !== id);
+  return { ids, isComplete: !changePending && node.roles() !== 0 };
+}
+
 /** Whether this member and the peers that have responded are a majority of the voters. */
 export function isMajority({ id, node }: ProgramContext, hasResponded: (peer: NodeId) => boolean): boolean {
   const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);

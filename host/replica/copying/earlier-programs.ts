@@ -16,7 +16,7 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { appliedFromLog } from "../cluster/store-position.js";
-import { isResyncPending, type ProgramContext } from "../context.js";
+import { isResyncPending, type ProgramContext, peersToAsk } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { StateReplacement } from "./state-replacement.js";
 
@@ -107,7 +107,8 @@ export class EarlierPrograms {
       const status = this.monitor.statusOf(peer);
       return hasState(status) && (status?.stateIndex ?? index) >= index && !isResyncPending(this.context, peer);
     };
-    if (!peers().some(canStandIn)) await this.monitor.round();
+    if (peers().some(canStandIn)) return false;
+    await this.monitor.round();
     return !peers().some(canStandIn);
   }
 
@@ -148,11 +149,11 @@ export class EarlierPrograms {
 
   /** The leader's status or, if the leader has no state either, those of all peers. */
   async #pollSources(): Promise<(ProgramStatus | undefined)[]> {
-    const { id, node, peers } = this.context;
+    const { id, node } = this.context;
     const { leader } = node.status;
     const statuses = leader === 0 || leader === id ? [] : [await this.monitor.poll(leader)];
     if (statuses.some(hasState)) return statuses;
-    const others = peers().filter((peer) => peer !== leader);
+    const others = peersToAsk(this.context).ids.filter((peer) => peer !== leader);
     return [...statuses, ...(await Promise.all(others.map((peer) => this.monitor.poll(peer))))];
   }
 

@@ -23,7 +23,7 @@ import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
+import { isMajority, isResyncPending, type ProgramContext, peersToAsk } from "../context.js";
 import { backupOfState } from "../copying/state-backup.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import type { ReplicaParts } from "../parts.js";
@@ -103,9 +103,7 @@ export class Resync implements PeerSubscriber {
   }
 
   learn(peer: NodeId, { resync = NO_RESYNC }: ProgramStatus): void {
-    const { node, peers } = this.context;
-    // A member that joins knows its leader before it knows the members.
-    if (peer !== node.status.leader && !peers().includes(peer)) return;
+    if (!peersToAsk(this.context).ids.includes(peer)) return;
     if (mergeOrders(this.order, resync) === resync && resync !== NO_RESYNC) this.#reportConflicts(resync);
     this.#merge(resync);
   }

@@ -17,7 +17,7 @@ import { sleep } from "../../base/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isMajority, isResyncPending, type ProgramContext } from "../context.js";
+import { isMajority, isResyncPending, type ProgramContext, peersToAsk } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import { verdictsContradict } from "../divergence/skip-disputes.js";
 import type { QueuedEntry } from "../state/batches.js";
@@ -172,10 +172,9 @@ export class SkipAgreement implements PeerSubscriber {
 
   /** Waits for the verdicts of a majority: if a majority has finished the command, at least one of them is among those. */
   async #askPeers(index: number, seed: number): Promise<SkipVerdict[]> {
-    const { heartbeat, id, node, peers, runtime, signal } = this.context;
+    const { heartbeat, runtime, signal } = this.context;
     for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-      // A member that joins knows its leader before it knows the members.
-      const asked = [...new Set([...peers(), node.status.leader])].filter((peer) => peer !== 0 && peer !== id);
+      const asked = peersToAsk(this.context).ids;
       const statuses = await Promise.all(asked.map((peer) => this.monitor.poll(peer)));
       const verdicts = statuses.flatMap((status) => (status === undefined ? [] : verdictIn(status, index, seed)));
       const hasMajority = isMajority(this.context, (peer) => statuses[asked.indexOf(peer)] !== undefined);

@@ -17,7 +17,7 @@ import type { ActivationFailure } from "../../member/directory/replica-record.js
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { nameMembers, type ProgramContext } from "../context.js";
+import { nameMembers, type ProgramContext, peersToAsk } from "../context.js";
 import type { QueuedEntry } from "../state/batches.js";
 import { decodeEntry } from "../state/entry.js";
 import type { Activation, ActivationError } from "../state/versions.js";
@@ -125,16 +125,12 @@ export class FailedActivations implements PeerSubscriber {
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
-    const { electionTimeout, heartbeat, id, node, notices, peers, record, runtime, signal } = this.context;
+    const { electionTimeout, heartbeat, notices, record, runtime, signal } = this.context;
     const failureOf = (status: Pick<ProgramStatus, "failedActivations"> | undefined) =>
       status?.failedActivations?.[error.index];
     const noticeAt = runtime.now() + electionTimeout;
     for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-      const { changePending, leader } = node.status;
-      // The next leader may take back a removal that is not committed. And a member that joins knows only its leader
-      // until it has the entry that adds it.
-      const knowsMembers = !changePending && node.roles() !== 0;
-      const members = [...new Set([...peers(), leader])].filter((member) => member !== 0 && member !== id);
+      const { ids: members, isComplete } = peersToAsk(this.context);
       const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
       if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
       if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) {
@@ -142,7 +138,7 @@ export class FailedActivations implements PeerSubscriber {
         return false;
       }
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
-      if (awaited.length === 0 && knowsMembers)
+      if (awaited.length === 0 && isComplete)
         return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
       const message = `${reasonOf(error)}. ${describeWait(awaited)}`;

@@ -3,6 +3,7 @@
 import type { HostMutant } from "../mutant.js";
 import { FOUND_BY_REPLICAS } from "./replica.js";
 
+const CONTEXT = "host/replica/context.ts";
 const RESYNC = { file: "host/replica/divergence/resync.ts", tests: ["tests/host/replica/divergence/resync.test.ts"] };
 const SKIPS = {
   file: "host/replica/faulty-code/skip-agreement.ts",
@@ -45,7 +46,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...UPGRADES,
     name: "overlap-activation-trusts-a-pending-removal",
     rule: "A member cancels no activation while a change of the members is uncommitted.",
-    file: ACTIVATIONS.file,
+    file: CONTEXT,
     text: "!changePending && node.roles()",
     instead: "node.roles()",
   },
@@ -53,6 +54,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...ACTIVATIONS,
     name: "overlap-joiner-cancels-an-activation",
     rule: "A member that joins cancels no activation before it knows the members.",
+    file: CONTEXT,
     text: " && node.roles() !== 0",
     instead: "",
   },
@@ -60,8 +62,8 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...UPGRADES,
     name: "overlap-joiner-asks-nobody-about-an-activation",
     rule: "A member that joins asks its leader whether an activation stands.",
-    file: ACTIVATIONS.file,
-    text: "[...peers(), leader]",
+    file: CONTEXT,
+    text: "[leader, ...peers()]",
     instead: "peers()",
   },
   {
@@ -173,7 +175,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...RESYNC,
     name: "overlap-removed-member-orders-a-resync",
     rule: "Only a member's resync counts.",
-    text: "if (peer !== node.status.leader && !peers().includes(peer)) return;",
+    text: "if (!peersToAsk(this.context).ids.includes(peer)) return;",
     instead: "",
     title: "ends with the member that has given it",
   },
