@@ -17,6 +17,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
@@ -226,6 +227,7 @@ export class Resync implements PeerSubscriber {
       const isRecorded = await succeeds(record.update({ wrongUpTo: index }));
       if (!isRecorded) await sleep(this.context.runtime, this.context.electionTimeout, this.context.signal);
       else if (number === this.order.number && (this.hasCopy || !this.#isPending)) {
+        invariant((record.durableFacts.wrongUpTo ?? 0) >= index, "a member reports a resync only once it is durable");
         if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });
         this.#merge({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
         void this.monitor.round();
@@ -237,7 +239,7 @@ export class Resync implements PeerSubscriber {
 
   /** Copies the source's state if the order asks for it, in the machine's queue. Resolves with whether it did. */
   async #takeCopy(): Promise<boolean> {
-    const { id, interpreter, notice } = this.context;
+    const { id, interpreter, notice, record } = this.context;
     while (this.#isPending && !this.hasCopy) {
       const { from } = this.order;
       const result = await this.replacement.replaceWrong({
@@ -248,6 +250,7 @@ export class Resync implements PeerSubscriber {
         prepare: () => this.#keepOldState(),
       });
       if (result === "copied") {
+        invariant(!this.#canBackUp || record.facts.backedUpFor !== undefined, "a backup is tried before a copy");
         this.#copy = { from, index: interpreter.resumedAt };
         return true;
       }
@@ -272,6 +275,10 @@ export class Resync implements PeerSubscriber {
     return !node.status.changePending && peers().every(yields);
   }
 
+  get #canBackUp(): boolean {
+    return this.files.disk !== undefined && this.files.writeBackup !== undefined;
+  }
+
   /** Backs up the old state, in case the operator chose the wrong source. If that fails, the copy still goes ahead. */
   async #keepOldState(): Promise<void> {
     const { heartbeat, id, interpreter, machine, node, notice, queue, record, runtime, signal, store } = this.context;
@@ -288,6 +295,7 @@ export class Resync implements PeerSubscriber {
         `member ${id} has saved its state at index ${position.index}, which the resync replaces, as ${file}: delete it once the new state has proved right`,
       (error: unknown) => `member ${id} has no backup of the state that the resync replaces: ${reasonOf(error)}`,
     );
+    invariant(interpreter.index === position.index, "no entry is applied during the backup of a state");
     notice({ kind: "resync-backup", message });
     // After a crash, the state may be the copy already.
     await record.update({ backedUpFor: number }).catch(() => undefined);

@@ -13,6 +13,7 @@
  * finished it is unreachable, or if one restarts without the variable and reaches the entry before it hears of the rule. Both need a resync.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
@@ -106,7 +107,7 @@ export class SkipAgreement implements PeerSubscriber {
 
   /** Decides whether to skip an entry that METALRAFT_SKIP names. It runs in the machine's queue, before that entry. */
   async decide({ bytes, index }: QueuedEntry): Promise<void> {
-    const { id, interpreter, notice } = this.context;
+    const { id, interpreter, notice, record } = this.context;
     const { name, seedLow: seed } = isEntry(bytes) ? decodeEntry(bytes) : { name: "", seedLow: 0 };
     const isCommand = name !== "" && interpreter.versions.bundle !== undefined;
     if (!isCommand || index <= interpreter.index || !interpreter.rules.isRequested(index, seed)) return;
@@ -120,7 +121,9 @@ export class SkipAgreement implements PeerSubscriber {
       // That peer may have been removed during the wait for its state.
       if (await isFinished()) throw new StateNeededError(cause, "start that member");
     }
+    invariant(interpreter.index < index, "a member decides on a skip before it begins the command");
     await interpreter.rules.grant([{ index, seed }]);
+    invariant(record.durableFacts.skipRules?.[index] === seed, "a rule is durable before its command is skipped");
     const message = `member ${id} skips command "${name}" from index ${index} on, while bundle ${interpreter.versions.bundle} is active`;
     const loss = wasFinished
       ? ". The member that had finished it is gone, although its caller may have the result"

@@ -11,6 +11,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import { decodeData } from "../../machine/codec.js";
 import type { ActivationFailure } from "../../member/directory/replica-record.js";
@@ -97,6 +98,8 @@ export class FailedActivations implements PeerSubscriber {
     else if (record.facts.failedActivations?.[index] === undefined) throw error;
     if (!(await this.#hasFailedEverywhere(error))) return false;
     await this.#keep(index, "cancelled");
+    invariant(record.durableFacts.failedActivations?.[index] === "cancelled", "only a durable cancellation counts");
+    invariant(interpreter.completedIndex < index, "no caller has heard of an activation that is cancelled");
     await interpreter.skipActivation(index);
     const message =
       `${reasonOf(error)}. It had passed its rehearsal. The cluster stays at version ${interpreter.versions.version}: ` +
@@ -119,6 +122,7 @@ export class FailedActivations implements PeerSubscriber {
     const isUndone = await this.rehearsals.restoreState();
     if (((await store.durability?.appliedIndex()) ?? 0) >= index) throw error;
     await this.#keep(index, record.facts.failedActivations?.[index] ?? "failed");
+    invariant(record.durableFacts.failedActivations?.[index] !== undefined, "a restart finds a failed migration");
     if (isUndone) return;
     error.message += ". Start this member again: it then goes on without that migration";
     throw error;

@@ -126,8 +126,8 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     ...ACTIVATIONS,
     name: "overlap-failure-is-told-early",
     rule: "A member tells its peers of a failed migration only when its record has it.",
-    text: "record.durableFacts.failedActivations",
-    instead: "record.facts.failedActivations",
+    text: "record.durableFacts.failedActivations,",
+    instead: "record.facts.failedActivations,",
     title: "has not stored its failure",
   },
   {
