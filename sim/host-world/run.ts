@@ -8,6 +8,7 @@ import type { World } from "./kernel/world.js";
 import { KvApplication } from "./kv/application.js";
 import { KvAppliedLog } from "./kv/checked-kv-machine.js";
 import { LedgerWorld } from "./ledger/ledger-world.js";
+import { TransferWorld } from "./links/transfer-world.js";
 import { NodeWorld } from "./nodes/node-world.js";
 import { ServerWorld } from "./servers/server-world.js";
 import { type HostSettings, hostSettings } from "./settings.js";
@@ -89,7 +90,8 @@ async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
 
 /** Creates the kind of world that the settings ask for. It has not begun yet. */
 export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): World {
-  const { groups, replicas, servers } = settings;
+  const { groups, line, replicas, servers, transfers } = settings;
+  if (transfers !== undefined && line !== undefined) return new TransferWorld({ ...settings, line, transfers }, script);
   if (replicas !== undefined) return new LedgerWorld({ ...settings, replicas }, core, script);
   if (groups !== undefined) return new GroupWorld({ ...settings, groups }, core, script);
   if (servers !== undefined) return new ServerWorld({ ...settings, servers }, core, script);

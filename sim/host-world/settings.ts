@@ -5,6 +5,7 @@ import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { parseHostFaults } from "./kernel/faults.js";
 import type { KvSettings } from "./kv/settings.js";
 import type { ReplicaScenario } from "./ledger/settings.js";
+import type { TransferScenario } from "./links/settings.js";
 import type { ApplicationFactory } from "./nodes/context.js";
 import type { NodeSabotage, NodeSettings } from "./nodes/settings.js";
 import type { ServerScenario } from "./servers/settings.js";
@@ -20,6 +21,8 @@ export interface HostSettings extends NodeSettings, KvSettings {
   readonly servers?: ServerScenario | undefined;
   /** Makes the run a world of replicas. */
   readonly replicas?: ReplicaScenario | undefined;
+  /** With `line`, makes the run a world of replicas that measures large transfers. */
+  readonly transfers?: TransferScenario | undefined;
   /** Makes the run a world of group hosts, with this many groups. */
   readonly groups?: number | undefined;
   /** The application on the nodes; the key-value store by default. */

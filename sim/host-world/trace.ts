@@ -31,6 +31,7 @@ const MAX_INJECTIONS = 1_000_000;
 /** The most clients that a trace file may ask for: far beyond real runs, but quick to handle. */
 const MAX_CLIENTS = 1000;
 const MAX_GROUPS = 100;
+const MAX_BYTES = 100_000_000;
 const MAX_KEYS = 1000;
 const MAX_DRAWN = 1_000_000_000;
 
@@ -60,6 +61,7 @@ const mix = v.pipe(
 );
 
 const clientCount = v.pipe(whole, v.maxValue(MAX_CLIENTS));
+const byteCount = v.pipe(positive, v.maxValue(MAX_BYTES));
 
 const settingsSchema = v.object({
   seed: whole,
@@ -91,6 +93,8 @@ const settingsSchema = v.object({
       bundles: v.exactOptional(v.picklist(["founded", "adopted"])),
     }),
   ),
+  line: v.exactOptional(v.object({ bytesPerMs: positive, roundTrip: whole, queueBytes: positive })),
+  transfers: v.exactOptional(v.object({ isDurable: v.boolean(), commandBytes: byteCount, stateBytes: byteCount })),
   groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),
   thinking: positive,
   chaos: positive,

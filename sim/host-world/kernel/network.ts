@@ -1,4 +1,7 @@
-/** The network between nodes: messages take time, overtake each other, get lost, arrive twice, and meet cut links. */
+/**
+ * The network between nodes: messages take time, overtake each other, get lost, arrive twice, and meet cut links. With
+ * the settings of a line, each link also has a bandwidth, a queue and a round trip, and only faults reorder its messages.
+ */
 
 import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
 import type { Digest } from "../../base/digest.js";
@@ -6,6 +9,7 @@ import { describeMessage } from "../../base/messages.js";
 import { EventLabel, type EventQueue } from "./event-queue.js";
 import type { Faults } from "./faults.js";
 import type { Incarnation } from "./incarnation.js";
+import { Line, type LineSettings } from "./line.js";
 import type { Rng } from "./rng.js";
 import type { Site } from "./script.js";
 
@@ -30,6 +34,8 @@ export class Network {
   readonly #cut = new Set<string>();
   /** The addresses of the nodes that have moved. */
   readonly #moved = new Map<NodeId, string>();
+  /** The lines that were used, by "from>to". */
+  readonly #lines = new Map<string, Line>();
   #moves = 0;
 
   constructor(
@@ -37,7 +43,16 @@ export class Network {
     private readonly random: Rng,
     private readonly faults: Faults,
     private readonly digest: Digest,
+    private readonly line?: LineSettings,
   ) {}
+
+  /** The bytes that were sent on the lines from and to a node. */
+  bytesAt(node: NodeId): number {
+    return [...this.#lines].reduce(
+      (sum, [key, { bytes }]) => sum + (key.split(">").includes(`${node}`) ? bytes : 0),
+      0,
+    );
+  }
 
   attach(incarnation: Incarnation, events: TransportEvents): void {
     this.#stations.set(incarnation.id, { incarnation, events, met: new Set() });
@@ -96,7 +111,7 @@ export class Network {
    */
   transit(from: NodeId, to: NodeId, what: string): number | undefined {
     const site = { node: from, to };
-    if (!this.faults.draws("drop", this.random, site)) return this.#latency(site, () => what);
+    if (!this.faults.draws("drop", this.random, site)) return this.#latency() + this.#delay(site, () => what);
     this.faults.count("drop", () => what);
     return undefined;
   }
@@ -126,7 +141,12 @@ export class Network {
   #post(from: Incarnation, site: Site & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
     const { queue } = this;
     const { to } = site;
-    const time = more + this.#latency(site, () => describeMessage(bytes));
+    const crossing = this.#cross(from.id, to, bytes.length);
+    if (crossing === undefined) {
+      this.#hint(from, to);
+      return;
+    }
+    const time = more + crossing + this.#delay(site, () => describeMessage(bytes));
     queue.at(queue.now + time, EventLabel.MESSAGE, to, () => {
       const station = this.#stations.get(to);
       if (station?.incarnation.alive !== true) this.#hint(from, to);
@@ -140,13 +160,25 @@ export class Network {
     });
   }
 
-  #latency(site: Site, what: () => string): number {
+  /** The microseconds that a message takes without a fault; undefined if its line's queue is full. */
+  #cross(from: NodeId, to: NodeId, length: number): number | undefined {
+    if (this.line === undefined) return this.#latency();
+    const line = this.#lines.get(`${from}>${to}`) ?? new Line(this.line);
+    this.#lines.set(`${from}>${to}`, line);
+    const ms = line.send(this.queue.now / MICROSECONDS, length);
+    return ms === undefined ? undefined : Math.ceil(ms * MICROSECONDS);
+  }
+
+  #latency(): number {
+    return MIN_TIME + this.random.below(USUAL_TIME) + ((this.line?.roundTrip ?? 0) * MICROSECONDS) / 2;
+  }
+
+  #delay(site: Site, what: () => string): number {
     const { faults, random } = this;
-    const time = MIN_TIME + random.below(USUAL_TIME);
-    if (!faults.draws("delay", random, site)) return time;
+    if (!faults.draws("delay", random, site)) return 0;
     const delay = random.below(MAX_DELAY);
     faults.count("delay", () => `${what()}, by ${Math.round(delay / MICROSECONDS)} ms`);
-    return time + delay;
+    return delay;
   }
 
   #hint(from: Incarnation, to: NodeId): void {

@@ -8,6 +8,7 @@ import { Digest } from "../../base/digest.js";
 import { Chaos, type ChaosOperator, type ChaosTarget, type ChaosWorld } from "./chaos.js";
 import { EventLabel, EventQueue, type SimEvent } from "./event-queue.js";
 import { Faults, type HostFaultMix } from "./faults.js";
+import type { LineSettings } from "./line.js";
 import { Network } from "./network.js";
 import { Rng } from "./rng.js";
 import type { Script } from "./script.js";
@@ -23,6 +24,8 @@ export interface WorldSettings {
   readonly faults: HostFaultMix;
   /** The average time between two faults that are injected at random moments, in ms. */
   readonly chaos: number;
+  /** The limits of each link. By default, a link has none. */
+  readonly line?: LineSettings | undefined;
 }
 
 /** The report of a rule that a run of the host world has broken. */
@@ -74,11 +77,11 @@ export abstract class World implements ChaosWorld {
   protected readonly chaos: Chaos;
   readonly #recent: SimEvent[] = [];
 
-  constructor({ chaos, faults, seed }: WorldSettings, script: Script | undefined) {
+  constructor({ chaos, faults, line, seed }: WorldSettings, script: Script | undefined) {
     // Logs derive identities from what is forked from it.
     this.random = new Rng(seed, false);
     this.faults = new Faults(faults, this.fork(), this.queue, script);
-    this.network = new Network(this.queue, this.fork(), this.faults, this.digest);
+    this.network = new Network(this.queue, this.fork(), this.faults, this.digest, line);
     this.chaos = new Chaos(this, chaos);
   }
 

@@ -24,7 +24,7 @@ import { SimulatedStore } from "./simulated-store.js";
 
 /** Longest time until a process is started again, in microseconds. */
 const RESTART_TIME = 600_000;
-const SEGMENT_BYTES = 16_384;
+export const SEGMENT_BYTES = 16_384;
 /** The time limit of calls, in ms. */
 const CALL_TIMEOUT = 5000;
 /** Separates the hosts' sequences of random numbers. */
