@@ -12,7 +12,7 @@ import { BadConfigurationError } from "../node/errors.js";
 import type { NodeId } from "../traits/transport.js";
 import { RequestKind } from "../transport/requests/peer-requests.js";
 import { AddressExchange } from "./address-exchange.js";
-import { ask, type ClusterContext, serve } from "./context.js";
+import { ask, askForChange, type ClusterContext, serve } from "./context.js";
 import type { Listing } from "./removal-monitor.js";
 
 /** Matches a wildcard address such as 0.0.0.0, which only says where to listen. */
@@ -91,7 +91,7 @@ export class AddressRegistration {
 
   async #askLeader(leader: NodeId, request: Request): Promise<Response | undefined> {
     if (leader === this.context.id) return this.#respond(request, leader).catch(() => undefined);
-    return leader === 0 ? undefined : ask<Response>(this.context, leader, RequestKind.STANDING, request);
+    return leader === 0 ? undefined : askForChange<Response>(this.context, leader, RequestKind.STANDING, request);
   }
 
   async #respond({ address, base }: Request, from: NodeId): Promise<Response> {

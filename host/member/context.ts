@@ -3,10 +3,15 @@
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
+import { PROBE_KIND } from "../transport/requests/format.js";
+import type { PeerRequestError } from "../transport/requests/requester.js";
 import type { MemberRecord } from "./directory/record.js";
 import type { GatedTransport } from "./gate.js";
 import type { MemberNotice } from "./notices.js";
 import type { MemberRuntime } from "./runtime.js";
+
+/** The round trips of a change of the members: the request's own, a read, and the two entries of a joint change. */
+const ROUND_TRIPS_OF_A_CHANGE = 4;
 
 export interface ClusterContext {
   readonly id: NodeId;
@@ -14,7 +19,7 @@ export interface ClusterContext {
   readonly transport: GatedTransport;
   readonly record: MemberRecord;
   readonly runtime: MemberRuntime;
-  /** The election timeout, in ms. It is also the time limit of a peer request. */
+  /** The election timeout, in ms. A peer request ends after a silence of this length. */
   readonly electionTimeout: number;
   readonly heartbeat: number;
   /** Aborted when the member stops. */
@@ -33,11 +38,29 @@ export function ask<Response>(
   request: unknown,
   signal?: AbortSignal,
 ): Promise<Response | undefined> {
-  const options = signal === undefined ? { timeout: electionTimeout } : { timeout: electionTimeout, signal };
+  const options = { idleTimeout: electionTimeout, ...(signal && { signal }) };
   return node.requests
     .request(peer, kind, encodeData(request), options)
     .then((response) => decodeData(response) as Response)
     .catch(() => undefined);
+}
+
+/**
+ * Like {@link ask}, for a request that the leader answers only after round trips of its own. A probe first measures the
+ * round trip, so a distant leader gets more time, and a dead one does not.
+ */
+export async function askForChange<Response>(
+  context: ClusterContext,
+  peer: NodeId,
+  kind: number,
+  request: unknown,
+): Promise<Response | undefined> {
+  const { electionTimeout, node, runtime } = context;
+  const begun = runtime.now();
+  const probe = node.requests.request(peer, PROBE_KIND, new Uint8Array(0), { timeout: electionTimeout });
+  if ((await probe.catch(({ reason }: PeerRequestError) => reason)) === "timeout") return undefined;
+  const limit = electionTimeout + ROUND_TRIPS_OF_A_CHANGE * Math.round(runtime.now() - begun);
+  return ask({ ...context, electionTimeout: limit }, peer, kind, request);
 }
 
 /** Handles peer requests of plain data. */

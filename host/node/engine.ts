@@ -151,13 +151,15 @@ export class Engine<Result> implements NodeContext {
     // Drawn again at each start: a late response to a read from before the restart must not match a ticket of this run.
     const incarnation = drawIncarnation(() => runtime.random());
     const plan = { ...SERVER_CAPACITY, ...options.capacity, cluster, group, id, incarnation };
-    this.requests = new PeerRequests({ cluster, group, id, transport, runtime });
-    this.disk = new DiskMonitor(storage, plan.electionTimeout, () => this.now());
+    const { electionTimeout } = plan;
+    const now = () => this.now();
+    this.requests = new PeerRequests({ cluster, group, id, transport, runtime, now, electionTimeout });
+    this.disk = new DiskMonitor(storage, electionTimeout, now);
     this.core = new CoreNode(instance, plan, this.#effects(instance));
     const terms = new TermReader(storage, plan.maxMessage);
     this.#batching = new ProposalBatching(this.core, runtime, () => this.#scheduleTick());
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
-    this.#history = new HistoryMonitor(this.core, terms, () => this.now());
+    this.#history = new HistoryMonitor(this.core, terms, now);
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
     this.transfers = new Transfers(this, options.transferTimeout ?? DEFAULT_TRANSFER_TIMEOUT, runtime, transport);

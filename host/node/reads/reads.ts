@@ -83,9 +83,9 @@ export class Reads {
 
   /** Closes this tick's batches before a flush, because what the flush emits cannot confirm later reads. */
   endTick(): void {
-    this.hasResolved = false;
     this.#indexBatch = undefined;
     this.#leaseBatch = undefined;
+    this.hasResolved = false;
   }
 
   /** Resolves the reads up to this ticket if they were `answered`, or else rejects them. */

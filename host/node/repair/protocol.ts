@@ -9,13 +9,17 @@ import { entriesIn } from "../../core/entry.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
+import { LostRequestError } from "../../transport/requests/requester.js";
 import type { Inventory } from "./inventory.js";
 import type { Fetch } from "./plan.js";
 
-/** The usual size of a response. */
+/** The bytes that are read at a time. */
 export const CHUNK_BYTES = 256 << 10;
-/** The time limits of the attempts to fetch one chunk, in election timeouts. */
-const ATTEMPTS = [1, 2, 8] as const;
+/** The size of response that a node asks for. Each response costs a few round trips in which the link is not full. */
+const WANTED_BYTES = 4 << 20;
+/** How often a lost request for data is sent, and the election timeouts of silence after which the peer is given up. */
+const MAX_ATTEMPTS = 3;
+const MAX_SILENCE = 11;
 
 export type Request =
   | { readonly get: "inventory" }
@@ -51,17 +55,43 @@ export function decodeJson<T>(bytes: Uint8Array): T {
 }
 
 export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeId): Promise<Uint8Array> {
-  const request = decodeJson<Request>(bytes);
+  const request = decodeJson<Request & { readonly wanted?: number }>(bytes);
   if (request.get === "inventory") return encodeJson(await holdings.inventory());
   if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
   const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
   if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a malformed request");
-  if (request.get === "snapshot") return holdings.snapshot(request.index, request.offset, request.isWitness);
   if (request.get === "fragments") return encodeJson([]);
-  if (request.get !== "entries") throw new Error("an unknown request");
-  const run = await holdings.entries(request.index, request.term);
-  const entries = [...entriesIn(run)].slice(0, request.last + 1 - request.index);
-  return concat(request.isWitness ? entries.map(stripCommand) : entries);
+  if (request.get !== "entries" && request.get !== "snapshot") throw new Error("an unknown request");
+  const chunks: Uint8Array[] = [];
+  let left = Math.min(request.wanted ?? 0, WANTED_BYTES);
+  try {
+    for await (const chunk of chunksOf(holdings, request)) {
+      chunks.push(chunk);
+      left -= Math.max(chunk.length, CHUNK_BYTES);
+      if (left <= 0) break;
+    }
+  } catch (error) {
+    // The next request begins at the chunk that has failed.
+    if (chunks.length === 0) throw error;
+  }
+  return concat(chunks);
+}
+
+/** The requested entries, or the snapshot from the requested offset on. */
+async function* chunksOf(holdings: Holdings, request: Request): AsyncGenerator<Uint8Array> {
+  if (request.get === "snapshot") {
+    for (let { offset } = request; ; offset += CHUNK_BYTES) {
+      const chunk = await holdings.snapshot(request.index, offset, request.isWitness);
+      yield chunk;
+      if (chunk.length < CHUNK_BYTES) return;
+    }
+  }
+  if (request.get !== "entries") return;
+  for (let { index } = request; index <= request.last; ) {
+    const entries = [...entriesIn(await holdings.entries(index, request.term))].slice(0, request.last + 1 - index);
+    yield concat(request.isWitness ? entries.map(stripCommand) : entries);
+    index += entries.length;
+  }
 }
 
 export async function readChunk(store: SnapshotStore, index: number, offset: number): Promise<Uint8Array> {
@@ -89,7 +119,7 @@ export class RepairClient {
 
   /** Asks a peer for its inventory; undefined if it does not answer. */
   async inventory(peer: NodeId, timeouts = 2): Promise<Inventory | undefined> {
-    const options = { timeout: timeouts * this.timeout, signal: this.signal };
+    const options = { idleTimeout: timeouts * this.timeout, signal: this.signal };
     try {
       return decodeJson(
         await this.requests.request(peer, RequestKind.REPAIR, encodeJson({ get: "inventory" }), options),
@@ -130,16 +160,14 @@ export class RepairClient {
   }
 
   async #fetch(peer: NodeId, request: Request): Promise<Uint8Array> {
-    let failure: unknown;
-    for (const timeouts of ATTEMPTS) {
-      const options = { timeout: timeouts * this.timeout, signal: this.signal };
+    const options = { probeInterval: this.timeout, idleTimeout: MAX_SILENCE * this.timeout, signal: this.signal };
+    const payload = encodeJson({ ...request, wanted: WANTED_BYTES });
+    for (let attempt = 1; ; attempt++) {
       try {
-        return await this.requests.request(peer, RequestKind.REPAIR, encodeJson(request), options);
+        return await this.requests.request(peer, RequestKind.REPAIR, payload, options);
       } catch (error) {
-        if (!(error instanceof PeerRequestError) || error.reason !== "timeout") throw error;
-        failure = error;
+        if (!(error instanceof LostRequestError) || attempt === MAX_ATTEMPTS) throw error;
       }
     }
-    throw failure;
   }
 }

@@ -25,25 +25,25 @@ export class Forwarding {
   readonly #keyLimiter: KeyLimiter;
   readonly #node: RaftNode<void>;
   readonly #runtime: MemberRuntime;
-  readonly #timeout: number;
+  readonly #probeInterval: number;
   readonly stampTime: () => number | undefined;
 
   /**
-   * @param timeout of a request, in ms
+   * @param probeInterval the ms after which the leader is asked whether a request was lost
    * @param stampTime the time of day for entries; undefined while the leader takes no commands
    */
   constructor(
     node: RaftNode<void>,
     runtime: MemberRuntime,
     keyLimiter: KeyLimiter,
-    timeout: number,
+    probeInterval: number,
     stampTime: () => number | undefined,
   ) {
     this.#keyLimiter = keyLimiter;
     this.stampTime = stampTime;
     this.#node = node;
     this.#runtime = runtime;
-    this.#timeout = timeout;
+    this.#probeInterval = probeInterval;
   }
 
   /** Starts taking the entries that peers forward. */
@@ -97,12 +97,15 @@ export class Forwarding {
     return this.#node.propose(entry);
   }
 
-  /** Forwards entries to the leader. Resolves with how many it is known to have appended. Never rejects. */
+  /**
+   * Forwards entries to the leader. Resolves with how many it is known to have appended. Never rejects. It waits long for
+   * a silent leader, but the caller need not: a new term ends its interest.
+   */
   send(leader: NodeId, term: number, entries: readonly Uint8Array[]): Promise<number> {
     const request = new FieldWriter();
     request.u64(term);
     for (const entry of entries) request.value(entry);
-    const options = { timeout: this.#timeout };
+    const options = { probeInterval: this.#probeInterval };
     return this.#node.requests.request(leader, RequestKind.FORWARD, request.finish(), options).then(
       (response) => new FieldReader(response).u32(),
       () => 0,

@@ -7,7 +7,7 @@
 
 import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
-import { ask, serve } from "../../member/context.js";
+import { askForChange, serve } from "../../member/context.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -120,7 +120,7 @@ export class MemberChanges {
         };
       }
       return (await admit(peer))
-        ? ask<Response>(this.#context, peer, RequestKind.JOIN, { ...request, base })
+        ? askForChange<Response>(this.#context, peer, RequestKind.JOIN, { ...request, base })
         : undefined;
     });
   }
@@ -138,7 +138,8 @@ export class MemberChanges {
       if (changePending) continue;
       if (node.roles() !== MemberRole.LEARNER) break;
       if (leader === 0) continue;
-      base = (await ask<Response>(this.#context, leader, RequestKind.JOIN, { ...request, base }))?.base ?? base;
+      base =
+        (await askForChange<Response>(this.#context, leader, RequestKind.JOIN, { ...request, base }))?.base ?? base;
     }
     this.#isUnconfirmed = false;
   }
@@ -174,7 +175,7 @@ export class MemberChanges {
       // A leader removes itself. Two that first handed over could pass the leadership back and forth for ever.
       const response: Response | undefined = await (node.isLeader
         ? this.#asLeader(() => unlessNeeded(() => this.#remove(id)))
-        : unlessNeeded(() => ask<Response>(this.#context, peer, RequestKind.LEAVE, { base })));
+        : unlessNeeded(() => askForChange<Response>(this.#context, peer, RequestKind.LEAVE, { base })));
       return response?.isDone === true || response;
     });
   }

@@ -125,10 +125,10 @@ export class PeerMonitor {
   }
 
   async #ask(peer: NodeId, poll: Poll): Promise<PollResponse | undefined> {
-    const { electionTimeout: timeout, node } = this.#context;
+    const { electionTimeout: idleTimeout, node } = this.#context;
     try {
       return decodeData(
-        await node.requests.request(peer, RequestKind.PROGRAM, encodeData(poll), { timeout }),
+        await node.requests.request(peer, RequestKind.PROGRAM, encodeData(poll), { idleTimeout }),
       ) as PollResponse;
     } catch (error) {
       if (!(error instanceof PeerRequestError) || error.reason !== "unsupported") return undefined;

@@ -3,20 +3,27 @@
  * may be ahead of this member's log: the interpreter skips the entries that it covers.
  *
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
+ * Each request leaves the link idle for a round trip. Where that matters, the receiver asks for many pieces under one number.
  */
 
 import { describeError } from "../../base/fs-errors.js";
 import { repeat, sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
-import { ask, serve } from "../../member/context.js";
+import { serve } from "../../member/context.js";
 import { describeReceived, SnapshotProgress } from "../../node/snapshot/progress.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+import { LostRequestError } from "../../transport/requests/requester.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import { isResyncSource, type ProgramContext } from "../context.js";
 
-const PIECE_BYTES = 256 << 10;
+const PIECE_BYTES = 192 << 10;
+/** The limits of a response with many pieces. */
+const BATCH_BYTES = 4 << 20;
+const BATCH_PIECES = 16_384;
+/** A receiver asks for batches once a response has taken this many ms. */
+const SLOW_RESPONSE_MS = 5;
 /** Election timeouts without a message after which either side gives a transfer up. */
 const MAX_SILENCE = 4;
 /**
@@ -30,10 +37,13 @@ interface Request {
   readonly piece: number;
   /** The index of an entry that the state must include. */
   readonly index: number;
+  readonly wantsBatch?: boolean;
+  /** Set if the request only keeps the transfer alive. */
+  readonly isKeepAlive?: boolean;
 }
 
-/** A piece of a state, or a status. With "pending" the request is repeated, and with "later" the whole transfer. */
-type Response = Uint8Array | "end" | "pending" | "later" | "never";
+/** Pieces of a state, or a status. With "pending" the request is repeated, and with "later" the whole transfer. */
+type Response = Uint8Array | Uint8Array[] | "end" | "pending" | "later" | "never";
 
 interface Outgoing {
   readonly transfer: number;
@@ -101,7 +111,7 @@ export class StateTransfer {
   }
 
   async #receiveFrom(peer: NodeId, index: number): Promise<Response> {
-    const { electionTimeout, interpreter, runtime, signal } = this.#context;
+    const { electionTimeout, interpreter, node, runtime, signal } = this.#context;
     const transfer = runtime.random();
     const progress = this.#progress();
     const patience = this.#patience;
@@ -111,7 +121,14 @@ export class StateTransfer {
     let idle: number | undefined;
     const report = (more = "") =>
       progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}${more}`);
-    const fetch = () => this.#fetch(peer, { transfer, piece, index }, report);
+    let wantsBatch = false;
+    let askedAt = runtime.now();
+    const fetch = async () => {
+      askedAt = runtime.now();
+      const response = await this.#fetch(peer, { transfer, piece, index, wantsBatch }, report);
+      wantsBatch ||= runtime.now() - askedAt >= SLOW_RESPONSE_MS;
+      return response;
+    };
     let failure: Response | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
       for (let response = await fetch(); response !== "end"; response = await fetch()) {
@@ -120,17 +137,23 @@ export class StateTransfer {
           throw new Error(`member ${peer} has not sent its whole state`);
         }
         piece++;
-        bytes += response.length;
-        idle = 0;
-        yield response;
+        for (const each of Array.isArray(response) ? response : [response]) {
+          bytes += each.length;
+          idle = 0;
+          yield each;
+        }
         idle = undefined;
       }
     }
-    // The sender keeps the next piece until it is fetched.
+    const keepAlive = () => {
+      const request = encodeData({ transfer, piece, index, isKeepAlive: true });
+      // Nothing waits for the response, which is a whole piece if the peer runs 1.1.0.
+      node.requests.request(peer, RequestKind.STATE, request, { timeout: 0 }).catch(() => undefined);
+    };
     const endKeepAlive = repeat(runtime, electionTimeout, () => {
-      if (idle === undefined || signal.aborted) return;
-      report(", and it waits for restore() of its machine");
-      if (++idle <= patience) void ask(this.#context, peer, RequestKind.STATE, { transfer, piece, index });
+      if (signal.aborted || (idle === undefined && runtime.now() - askedAt < electionTimeout)) return;
+      report(idle === undefined ? "" : ", and it waits for restore() of its machine");
+      if (idle === undefined || ++idle <= patience) keepAlive();
       else this.#patience = 2 * patience;
     });
     try {
@@ -148,30 +171,33 @@ export class StateTransfer {
   }
 
   async #fetch(peer: NodeId, request: Request, onResponse: () => void): Promise<Response> {
-    const { electionTimeout: timeout, node, signal } = this.#context;
+    const { electionTimeout, node, signal } = this.#context;
+    const options = { probeInterval: electionTimeout, idleTimeout: MAX_SILENCE * electionTimeout };
     for (let silence = 0; silence < MAX_SILENCE && !signal.aborted; ) {
       try {
-        const bytes = await node.requests.request(peer, RequestKind.STATE, encodeData(request), { timeout });
+        const bytes = await node.requests.request(peer, RequestKind.STATE, encodeData(request), options);
         const response = decodeData(bytes) as Response;
         onResponse();
         if (response !== "pending") return response;
         silence = 0;
       } catch (error) {
-        if (error instanceof PeerRequestError && error.reason === "unsupported") return "never";
+        const reason = error instanceof PeerRequestError ? error.reason : undefined;
+        if (reason === "unsupported") return "never";
+        if (reason === "timeout" && !(error instanceof LostRequestError)) break;
         silence++;
       }
     }
     return "later";
   }
 
-  async #respond({ index, piece, transfer }: Request, from: NodeId): Promise<Response> {
+  async #respond({ index, isKeepAlive, piece, transfer, wantsBatch }: Request, from: NodeId): Promise<Response> {
     const { electionTimeout, id, interpreter, node, queue, record, runtime, signal, standing } = this.#context;
     const { sendsState } = standing();
     if (sendsState !== "now") return sendsState;
     if (interpreter.versions.isMigratedEarly) return "never";
     if (isResyncSource(this.#context) && record.facts.resync?.unsaved.includes(id)) return "later";
     if (signal.aborted || node.roles(from) === 0 || interpreter.index < index || interpreter.isAhead) return "later";
-    if (piece === 0 && this.#outgoing.get(from)?.transfer !== transfer) {
+    if (piece === 0 && !isKeepAlive && this.#outgoing.get(from)?.transfer !== transfer) {
       // A store gives one snapshot at a time.
       if (queue.isStreaming || runtime.now() < this.#pausedUntil) return "later";
       if (this.#dropped.get(from) === transfer) return "later";
@@ -181,9 +207,11 @@ export class StateTransfer {
     }
     const outgoing = this.#outgoing.get(from);
     if (outgoing?.transfer !== transfer || piece < outgoing.piece) return "later";
-    if (piece > outgoing.piece) [outgoing.piece, outgoing.response] = [piece, this.#nextOf(outgoing.pieces)];
     outgoing.cancelExpiry();
     outgoing.cancelExpiry = runtime.after(MAX_SILENCE * electionTimeout, () => this.#drop(from));
+    if (isKeepAlive) return "pending";
+    if (piece > outgoing.piece) outgoing.response = this.#nextOf(outgoing.pieces, wantsBatch);
+    outgoing.piece = piece;
     return new Promise((resolve) => {
       const cancel = runtime.after(electionTimeout / 2, () => resolve("pending"));
       void outgoing.response.then(resolve).then(cancel);
@@ -199,11 +227,21 @@ export class StateTransfer {
     outgoing.pieces.return(undefined).catch(() => undefined);
   }
 
-  async #nextOf(pieces: AsyncGenerator<Uint8Array>): Promise<Response> {
+  async #nextOf(pieces: AsyncGenerator<Uint8Array>, wantsBatch = false): Promise<Response> {
     const { electionTimeout, id, notices, runtime, signal } = this.#context;
     try {
-      const next = await pieces.next();
-      return next.done === true ? "end" : next.value;
+      const batch: Uint8Array[] = [];
+      const deadline = runtime.now() + electionTimeout / 4;
+      for (let bytes = 0; bytes < BATCH_BYTES && batch.length < BATCH_PIECES; ) {
+        const next = await pieces.next();
+        if (next.done === true) break;
+        if (!wantsBatch) return next.value;
+        // The store may use its buffer again.
+        batch.push(new Uint8Array(next.value));
+        bytes += next.value.length;
+        if (runtime.now() >= deadline) break;
+      }
+      return batch.length === 0 ? "end" : batch;
     } catch (error) {
       this.#pausedUntil = runtime.now() + MAX_SILENCE * electionTimeout;
       const message = `member ${id} could not send its state to a peer, which will ask again: ${describeError(error)}`;

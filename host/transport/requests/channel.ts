@@ -10,6 +10,14 @@ export const MAX_PAYLOAD_BYTES = 32 << 20;
 const MAX_BUFFERED_BYTES = 4 * MAX_PAYLOAD_BYTES;
 /** The maximum size of a packet, even over TCP, because Raft's messages have to wait behind it. */
 const MAX_PACKET_BYTES = 64 << 10;
+/** The size of the fragments of a longer payload. On a slow link, they show progress, and let heartbeats pass. */
+const FRAGMENT_BYTES = 16 << 10;
+/** The limits on the fragments in flight. They must leave room in a send queue, or in a datagram socket's buffer. */
+const MAX_WINDOW_BYTES = 2 << 20;
+const DATAGRAM_WINDOW_BYTES = 192 << 10;
+const DATAGRAM_WINDOW_FRAGMENTS = 16;
+const DEFAULT_ELECTION_TIMEOUT = 1000;
+const STALL_TIMEOUTS = 5;
 
 export const EMPTY = new Uint8Array(0);
 
@@ -20,6 +28,10 @@ export interface ChannelOptions extends Endpoint {
     after(ms: number, task: () => void): () => void;
     random(): number;
   };
+  /** A monotonic clock in ms. Default `performance.now`. */
+  readonly now?: () => number;
+  /** The nodes' election timeout, which limits how long a transfer may delay their heartbeats. Default 1,000 ms. */
+  readonly electionTimeout?: number;
 }
 
 /** An outgoing request or response. */
@@ -51,6 +63,17 @@ export class Channel {
     return Math.min(maxMessageBytes, MAX_PACKET_BYTES) - PACKET_HEADER_BYTES;
   }
 
+  /** The ms without progress after which either side gives a transfer up. */
+  get stallMs(): number {
+    return STALL_TIMEOUTS * Math.max(DEFAULT_ELECTION_TIMEOUT, this.#options.electionTimeout ?? 0);
+  }
+
+  /** The size of the fragments in which a payload is sent. */
+  fragmentBytesOf({ length }: Uint8Array): number {
+    const { fragmentBytes } = this;
+    return length <= fragmentBytes ? fragmentBytes : Math.min(fragmentBytes, FRAGMENT_BYTES);
+  }
+
   /**
    * Takes bytes from the budget.
    * @returns whether there was room
@@ -77,7 +100,14 @@ export class Channel {
 
   /** Fetches the rest of the payload that begins with `first`. */
   download(type: number, first: Packet, ended: (payload: Uint8Array | undefined) => void): Download {
+    const { electionTimeout = DEFAULT_ELECTION_TIMEOUT, now = () => performance.now() } = this.#options;
+    const hasDatagrams = this.fragmentBytes + PACKET_HEADER_BYTES < MAX_PACKET_BYTES;
+    const datagramWindow = Math.min(DATAGRAM_WINDOW_BYTES, DATAGRAM_WINDOW_FRAGMENTS * first.fragment.length);
     return new Download(first, {
+      now,
+      electionTimeout,
+      stallMs: this.stallMs,
+      maxWindow: hasDatagrams ? datagramWindow : MAX_WINDOW_BYTES,
       after: (ms, task) => this.runtime.after(ms, task),
       fetch: (offset) => this.fetch(type, first, offset),
       ended,

@@ -18,6 +18,7 @@
  *
  * A payload that fits one packet needs nothing more, and a small host may refuse all others with TOO_LARGE. Of a longer payload, only the
  * first fragment is sent unasked. The receiver fetches each of the others, which have the same size except for the last.
+ * A fetch may name any offset.
  */
 
 import { Header } from "../../core/abi.js";
@@ -41,6 +42,12 @@ export const PacketType = {
   /** Asks for the response's fragment at the offset. An offset at the payload's end says that the response has arrived. */
   FETCH_RESPONSE: 0x43,
 } as const;
+
+/**
+ * The kind of a *probe*: an empty request with the id of an earlier one. A peer ignores it while it is receiving or
+ * handling that request, and otherwise responds with UNSUPPORTED. So that response shows that a packet was lost.
+ */
+export const PROBE_KIND = 0;
 
 /** The numbers of all kinds of requests. The module that handles a kind defines its payloads. */
 export const RequestKind = {

@@ -50,7 +50,7 @@ export class PeerRequests {
    * @throws {PeerRequestError}
    */
   request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array> {
-    warnOfUnknownOptions("request", options, ["timeout", "signal"]);
+    warnOfUnknownOptions("request", options, ["timeout", "signal", "idleTimeout", "probeInterval"]);
     return this.#requester.request(peer, kind, payload, options);
   }
 

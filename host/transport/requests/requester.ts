@@ -1,19 +1,32 @@
 /** The requesting side of peer requests: the calls in flight, each with its deadline. */
 
 import type { NodeId } from "../../traits/transport.js";
-import { type Channel, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
+import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
 import type { Download } from "./download.js";
-import { type Packet, PacketType, ResponseStatus } from "./format.js";
+import { type Packet, PacketType, PROBE_KIND, ResponseStatus } from "./format.js";
 
 const MAX_CALLS = 4096;
-const DEFAULT_TIMEOUT = 5000;
 /** The first request id is drawn below this, which leaves as much room above it. */
 const MAX_FIRST_ID = 2 ** 52;
 
 export interface RequestOptions {
-  /** ms until the whole response must have arrived. Default 5,000. */
+  /**
+   * ms until the whole response must have arrived. Without it, a transfer may take as long as it advances, and the request
+   * ends after a silence of 5,000 ms, or of five election timeouts if that is longer.
+   */
   readonly timeout?: number;
   readonly signal?: AbortSignal;
+  /**
+   * The ms of silence after which a request without `timeout` ends.
+   * @internal
+   */
+  readonly idleTimeout?: number;
+  /**
+   * The ms of silence after which the peer is asked whether it has the request. A lost one thus ends early, and can be
+   * sent again, while a slow one goes on.
+   * @internal
+   */
+  readonly probeInterval?: number;
 }
 
 export type PeerRequestFailure = "timeout" | "aborted" | "closed" | "unsupported" | "busy" | "too-large" | "failed";
@@ -29,12 +42,17 @@ export class PeerRequestError extends Error {
   }
 }
 
+/** The peer responds, but a probe has shown that the request or its response was lost. */
+export class LostRequestError extends PeerRequestError {}
+
 interface Call {
   readonly request: Outgoing;
+  readonly options: RequestOptions;
   readonly resolve: (response: Uint8Array) => void;
   readonly reject: (error: PeerRequestError) => void;
-  /** Ends the deadline and the subscription to the signal. */
-  readonly disarm: () => void;
+  readonly abort: () => void;
+  cancelTimer: (() => void) | undefined;
+  hasProbed: boolean;
   download: Download | undefined;
 }
 
@@ -50,23 +68,27 @@ export class Requester {
   }
 
   request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
-    const { signal, timeout = DEFAULT_TIMEOUT } = options;
+    const { signal } = options;
     const error = this.#error(payload, signal);
     if (error !== undefined) return Promise.reject(error);
-    const { fragmentBytes, runtime } = this.#channel;
+    const { runtime } = this.#channel;
+    const fragmentBytes = this.#channel.fragmentBytesOf(payload);
     const requestId = this.#nextId ?? Math.floor(runtime.random() * MAX_FIRST_ID);
     this.#nextId = requestId + 1;
     const request = { type: PacketType.REQUEST, code: kind, peer, requestId, payload, fragmentBytes };
     return new Promise((resolve, reject) => {
       const abort = () => this.#fail(call, "aborted", "the request was aborted");
-      const cancel = runtime.after(timeout, () =>
-        this.#fail(call, "timeout", `node ${peer} did not respond within ${timeout} ms`),
-      );
-      const disarm = () => {
-        cancel();
-        signal?.removeEventListener("abort", abort);
+      const call: Call = {
+        request,
+        options,
+        resolve,
+        reject,
+        abort,
+        cancelTimer: undefined,
+        hasProbed: false,
+        download: undefined,
       };
-      const call: Call = { request, resolve, reject, disarm, download: undefined };
+      this.#wait(call, 0);
       signal?.addEventListener("abort", abort);
       this.#calls.set(requestId, call);
       this.#channel.sendFragment(request, 0);
@@ -79,14 +101,32 @@ export class Requester {
     if (call?.request.peer !== packet.peer) return;
     if (packet.type === PacketType.FETCH_REQUEST) {
       if (packet.offset < call.request.payload.length) this.#channel.sendFragment(call.request, packet.offset);
-    } else if (packet.code !== ResponseStatus.OK) this.#refused(call, packet);
-    else if (call.download !== undefined) call.download.add(packet);
+    } else if (call.download !== undefined) call.download.add(packet);
+    else if (packet.code !== ResponseStatus.OK) this.#refused(call, packet);
     else if (isFirst(packet)) this.#beginResponse(call, packet);
+    if (call.options.timeout === undefined && this.#calls.has(packet.requestId)) this.#wait(call, 0);
   }
 
   close(): void {
     this.#isClosed = true;
     for (const call of this.#calls.values()) this.#fail(call, "closed", "the node has stopped");
+  }
+
+  /** Sets a call's timer to its next probe, or to its deadline, of which `elapsed` ms have passed. */
+  #wait(call: Call, elapsed: number): void {
+    const { options, request } = call;
+    const limit = options.timeout ?? options.idleTimeout ?? this.#channel.stallMs;
+    const next = Math.min(limit, elapsed + (options.probeInterval ?? limit));
+    call.cancelTimer?.();
+    call.cancelTimer = this.#channel.runtime.after(next - elapsed, () => {
+      if (next < limit) {
+        call.hasProbed = true;
+        // A download has probes of its own.
+        if (call.download === undefined)
+          this.#channel.sendFragment({ ...request, code: PROBE_KIND, payload: EMPTY }, 0);
+        this.#wait(call, next);
+      } else this.#fail(call, "timeout", `node ${request.peer} did not respond within ${limit} ms`);
+    });
   }
 
   #error(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {
@@ -117,7 +157,11 @@ export class Requester {
 
   #refused(call: Call, { code, fragment, peer }: Packet): void {
     const what = `a request of kind ${call.request.code}`;
-    if (code === ResponseStatus.UNSUPPORTED) this.#fail(call, "unsupported", `node ${peer} cannot handle ${what}`);
+    if (code === ResponseStatus.UNSUPPORTED && call.hasProbed) {
+      this.#end(call);
+      call.reject(new LostRequestError("timeout", `${what} to node ${peer}, or its response, was lost`));
+    } else if (code === ResponseStatus.UNSUPPORTED)
+      this.#fail(call, "unsupported", `node ${peer} cannot handle ${what}`);
     else if (code === ResponseStatus.BUSY) this.#fail(call, "busy", `node ${peer} has no room for ${what}`);
     else if (code === ResponseStatus.TOO_LARGE)
       this.#fail(call, "too-large", `${what}, or its response, is too large for node ${peer}`);
@@ -129,9 +173,10 @@ export class Requester {
     call.reject(new PeerRequestError(reason, message));
   }
 
-  #end({ disarm, download, request }: Call): void {
+  #end({ abort, cancelTimer, download, options, request }: Call): void {
     this.#calls.delete(request.requestId);
-    disarm();
+    cancelTimer?.();
+    options.signal?.removeEventListener("abort", abort);
     download?.cancel();
     this.#channel.release(download?.bytes ?? 0);
   }

@@ -2,8 +2,8 @@
 
 import type { NodeId } from "../../traits/transport.js";
 import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
-import { type Download, STALL_MS } from "./download.js";
-import { type Packet, PacketType, ResponseStatus } from "./format.js";
+import type { Download } from "./download.js";
+import { type Packet, PacketType, PROBE_KIND, ResponseStatus } from "./format.js";
 
 const MAX_CONTEXTS = 4096;
 
@@ -48,6 +48,8 @@ export class Responder {
       if (context?.response === undefined) return;
       if (packet.offset < context.response.payload.length) this.#serve(context, context.response, packet.offset);
       else this.#end(context);
+    } else if (packet.code === PROBE_KIND && context?.response !== undefined) {
+      this.#channel.sendFragment(this.#response(context, ResponseStatus.UNSUPPORTED, EMPTY), 0);
     } else if (context !== undefined) context.download?.add(packet);
     else if (isFirst(packet)) this.#begin(key, packet);
   }
@@ -99,7 +101,7 @@ export class Responder {
 
   #serve(context: RequestContext, response: Outgoing, offset: number): void {
     context.cancelExpiry?.();
-    context.cancelExpiry = this.#channel.runtime.after(STALL_MS, () => this.#end(context));
+    context.cancelExpiry = this.#channel.runtime.after(this.#channel.stallMs, () => this.#end(context));
     this.#channel.sendFragment(response, offset);
   }
 
@@ -110,7 +112,8 @@ export class Responder {
   }
 
   #response({ peer, requestId }: RequestContext, code: number, payload: Uint8Array): Outgoing {
-    return { type: PacketType.RESPONSE, code, peer, requestId, payload, fragmentBytes: this.#channel.fragmentBytes };
+    const fragmentBytes = this.#channel.fragmentBytesOf(payload);
+    return { type: PacketType.RESPONSE, code, peer, requestId, payload, fragmentBytes };
   }
 
   #reserve(context: RequestContext, bytes: number): boolean {

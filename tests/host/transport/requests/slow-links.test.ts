@@ -1,0 +1,81 @@
+/** Peer requests on links of limited bandwidth, in virtual time. */
+
+import { expect, it, onTestFinished } from "vitest";
+import { PeerRequests, RequestKind } from "../../../../host/transport/requests/peer-requests.js";
+import { LostRequestError, type RequestOptions } from "../../../../host/transport/requests/requester.js";
+import { Line } from "../../../../sim/host-world/kernel/line.js";
+import { VirtualClock } from "../../../support/clocks.js";
+
+/** Node 1 asks node 2, whose responses have `responseBytes`. */
+function link(mbit: number, roundTrip: number, responseBytes: number) {
+  const clock = new VirtualClock(5);
+  onTestFinished(() => clock.close());
+  const traffic = { packets: 0, bytes: 0, longestMs: 0, drops: (_packet: number) => false };
+  const make = (id: number) => {
+    const line = new Line({ bytesPerMs: 125 * mbit, roundTrip, queueBytes: 16 << 20 });
+    const send = (to: number, packet: Uint8Array) => {
+      if (traffic.drops(++traffic.packets)) return;
+      const ms = line.send(performance.now(), packet.length) ?? 0;
+      traffic.bytes += packet.length;
+      traffic.longestMs = Math.max(traffic.longestMs, ms + roundTrip / 2);
+      setTimeout(() => (to === 1 ? one : two).receive(packet), ms);
+    };
+    const runtime = { ...clock.runtime, random: () => 0 };
+    return { line, requests: new PeerRequests({ cluster: 7n, group: 0, id, transport: { send }, runtime }) };
+  };
+  const ends = [make(1), make(2)] as const;
+  const one: PeerRequests = ends[0].requests;
+  const two: PeerRequests = ends[1].requests;
+  two.handle(RequestKind.APPLICATION, () => new Uint8Array(responseBytes));
+  const ask = (bytes: number, options: RequestOptions = {}) =>
+    clock.settle(one.request(2, RequestKind.APPLICATION, new Uint8Array(bytes), options).then(({ length }) => length));
+  return { ask, traffic, lines: ends.map(({ line }) => line) };
+}
+
+it.each([
+  [600_000, 1, 0],
+  [600_000, 1, 150],
+  [600_000, 1, 500],
+  [4_000_000, 10, 150],
+  [4_000_000, 8, 500],
+  [16_000_000, 100, 80],
+])("a response of %i bytes fills a link of %i Mbit/s and %i ms, and lets heartbeats pass", async (bytes, mbit, ms) => {
+  const { ask, traffic } = link(mbit, ms, bytes);
+  expect(await ask(1)).toBe(bytes);
+  expect(performance.now()).toBeLessThan(2 * (bytes / (125 * mbit) + ms));
+  expect(traffic.bytes).toBeLessThan(1.02 * bytes);
+  expect(traffic.longestMs).toBeLessThan(900);
+});
+
+it.each([60_000, 900_000])("%i bytes that wait behind other traffic are sent once", async (bytes) => {
+  const { ask, lines, traffic } = link(1, 500, bytes);
+  for (const at of [0, 5000]) for (const line of lines) setTimeout(() => line.send(at, 250_000), at);
+  expect(await ask(bytes, { probeInterval: 500 })).toBe(bytes);
+  expect(traffic.bytes).toBeLessThan(1.02 * 2 * bytes);
+});
+
+it("a transfer goes on after an outage, with the fragments that it lacks", async () => {
+  const { ask, traffic } = link(1, 500, 600_000);
+  traffic.drops = () => performance.now() > 2000 && performance.now() < 5000;
+  expect(await ask(1)).toBe(600_000);
+  expect(traffic.bytes).toBeLessThan(1.02 * 600_000);
+});
+
+it.each([
+  ["request", 1, 1],
+  ["response", 2, 1],
+  ["first fragment of a response", 2, 600_000],
+])("a probe finds a lost %s", async (_, lost, bytes) => {
+  const { ask, traffic } = link(1, 150, bytes);
+  traffic.drops = (packet) => packet === lost;
+  await expect(ask(1, { probeInterval: 500, idleTimeout: 700 })).rejects.toThrow(LostRequestError);
+});
+
+it("the caller's timeout ends a transfer that advances, and silence ends any other", async () => {
+  const { ask, traffic } = link(1, 150, 600_000);
+  await expect(ask(1, { timeout: 1000 })).rejects.toThrow("within 1000 ms");
+  expect(await ask(1, { idleTimeout: 1000 })).toBe(600_000);
+  const last = traffic.packets + 20;
+  traffic.drops = (packet) => packet > last;
+  await expect(ask(1, { idleTimeout: 1000 })).rejects.toThrow("within 1000 ms");
+});
