@@ -62,7 +62,7 @@ import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { MachineDuties } from "./machine-duties.js";
 import { BoardOperations } from "./operations.js";
-import { BOARD_CAPACITY } from "./plan.js";
+import { BOARD_CAPACITY, SNAPSHOT_ENTRIES } from "./plan.js";
 import { RemovalProbe } from "./removal-probe.js";
 
 /** The options of `startBoardMember`. */
@@ -180,6 +180,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       transport: gate,
       storage,
       snapshots: new DiskSnapshotStore({ directory: data }),
+      snapshot: { entries: SNAPSHOT_ENTRIES },
       timers: new RealTimers(),
       capacity: { ...BOARD_CAPACITY, electionTimeout, electionJitter: electionTimeout, heartbeat },
       proposalTimeout: timeout,
@@ -213,7 +214,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     });
     const parts = { node: this.node, machine: this.#machine };
     const clock = new ClusterClock(this.node, this.#machine);
-    this.#duties = new MachineDuties({ ...parts, clock, peers: transport, onNotice });
+    const versionOf = (peer: NodeId) => this.#deployment?.peers.get(peer)?.files?.version;
+    this.#duties = new MachineDuties({ ...parts, clock, peers: transport, versionOf, onNotice });
     const propose = (entry: Uint8Array) => this.#duties.propose(entry);
     this.#calls = new BoardCalls({ ...parts, rpc: this.#rpc, propose, timeout, stopReason: () => this.#stopReason() });
     this.commands = this.#calls.callers("command") as typeof this.commands;

@@ -1,13 +1,14 @@
 /**
  * The work that a Node member does for its machine, as boards do in firmware/node/machine/. As the leader it stamps the time on
- * commands, runs timers, proposes the switch to the next machine, and pads a young log for new members.
- * As any member it takes a snapshot after that switch.
+ * commands, runs timers, proposes the switch to the next machine, and makes sure that members
+ * without the earlier machines get a snapshot. As any member it takes a snapshot after the switch.
  */
 
 import { reasonOf } from "../base/fs-errors.js";
 import { Append, Header, MessageKind } from "../core/abi.js";
 import { BusyError } from "../node/errors.js";
 import type { RaftNode } from "../node/raft-node.js";
+import type { NodeId } from "../traits/transport.js";
 import type { Notice } from "../transport/notice.js";
 import { messageKindOf } from "../transport/udp/identity.js";
 import type { UdpTransport } from "../transport/udp/udp.js";
@@ -21,12 +22,19 @@ import { BOARD_CAPACITY } from "./plan.js";
 const POLL_MS = 100;
 /** ms between two rehearsals that fail. */
 const REHEARSAL_INTERVAL_MS = 10_000;
+/** Runs of timers without a pause after which that is reported. */
+const OVERDUE_RUNS = 100;
 
 export interface MachineDutiesOptions {
-  readonly node: Pick<RaftNode<Applied>, "isLeader" | "members" | "propose" | "read" | "snapshot" | "status">;
+  readonly node: Pick<
+    RaftNode<Applied>,
+    "isLeader" | "members" | "propose" | "read" | "renewSnapshot" | "snapshot" | "status"
+  >;
   readonly machine: BoardMachine;
   readonly clock: ClusterClock;
-  readonly peers: Pick<UdpTransport, "peerHasMachine">;
+  readonly peers: Pick<UdpTransport, "greet" | "peerHasMachine">;
+  /** The version of the machine that a peer runs, if it has shown one. */
+  readonly versionOf: (peer: NodeId) => number | undefined;
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -36,8 +44,10 @@ export class MachineDuties {
   #failure: { readonly next: WasmProgram; readonly index: number; readonly at: number } | undefined;
   /** The term in which this leader has applied all entries of earlier leaders. */
   #readyTerm = 0;
-  /** Whether a new member waits for the log's first entry to leave the core's window. */
-  #padsLog = false;
+  /** A member that needs a snapshot waits for this entry to leave the core's window and the log; 0 if none does. */
+  #withheldIndex = 0;
+  /** Timers that have run since the last moment at which none was due. */
+  #overdueRuns = 0;
   #proposals = 0;
   #timer: NodeJS.Timeout | undefined;
   #work: Promise<void> | undefined;
@@ -64,14 +74,19 @@ export class MachineDuties {
     queueMicrotask(() => this.#tick());
   }
 
-  /** Whether a message would begin a new member's log before a switch. firmware/node/machine/duties.c has the reason. */
+  /** Whether a message's receiver may lack the machine for that part of the log: see firmware/node/machine/duties.c. */
   withholds(message: Uint8Array): boolean {
-    const { machine, node } = this.#options;
-    if (machine.running.file.version === 1 || messageKindOf(message) !== MessageKind.APPEND) return false;
-    const body = new DataView(message.buffer, message.byteOffset + Header.size);
-    if (body.getBigUint64(Append.prevIndex, true) !== 0n || body.getUint32(Append.count, true) === 0) return false;
-    if (machine.switchIndex === 0 && node.status.snapshotIndex === 0) return false;
-    this.#padsLog = true;
+    const { machine, node, peers, versionOf } = this.#options;
+    const { version } = machine.running.file;
+    if (version === 1 || messageKindOf(message) !== MessageKind.APPEND) return false;
+    const view = new DataView(message.buffer, message.byteOffset);
+    const to = view.getUint32(Header.to, true);
+    const previous = Number(view.getBigUint64(Header.size + Append.prevIndex, true));
+    const hasEntries = view.getUint32(Header.size + Append.count, true) > 0;
+    const mayLackMachine = previous === 0 ? hasEntries : (versionOf(to) ?? version) + 1 < version;
+    if (!mayLackMachine || previous >= Math.max(machine.switchIndex, node.status.snapshotIndex)) return false;
+    this.#withheldIndex = previous + 1;
+    peers.greet(to);
     this.wake();
     return true;
   }
@@ -120,9 +135,12 @@ export class MachineDuties {
     if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
     if (!node.isLeader) return undefined;
     if (!this.#isReady()) return this.#catchUp();
-    if (this.#padsLog && lastIndex <= BOARD_CAPACITY.windowEntries) return this.#pad();
+    if (this.#withheldIndex > 0)
+      return lastIndex < this.#withheldIndex + BOARD_CAPACITY.windowEntries ? this.#pad() : this.#dropWithheld();
     if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
-    return machine.due <= clock.now() ? this.#runTimer() : undefined;
+    if (machine.due <= clock.now()) return this.#runTimer();
+    this.#overdueRuns = 0;
+    return undefined;
   }
 
   async #catchUp(): Promise<void> {
@@ -163,10 +181,22 @@ export class MachineDuties {
     await node.propose(switchEntry(Number.MAX_SAFE_INTEGER, machine.running.sha256));
   }
 
+  /** After a restart, the log may still have entries that a snapshot covers. */
+  async #dropWithheld(): Promise<void> {
+    await this.#options.node.renewSnapshot();
+    this.#withheldIndex = 0;
+  }
+
   async #runTimer(): Promise<void> {
+    const { clock, machine, onNotice } = this.#options;
+    if (++this.#overdueRuns === OVERDUE_RUNS) {
+      const problem = `a timer is catching up on ${Math.floor((clock.now() - machine.due) / 1000)} s`;
+      const hint = "set its next time to now() + period";
+      onNotice({ kind: "machine", message: `${problem}, and later timers wait for it: ${hint}` });
+    }
     const { code } = await this.propose(envelop(new Uint8Array(0)));
     if (code === CallCode.OK) return;
-    const { message, reason = message } = this.#options.machine.newest.errorOf(code);
-    this.#options.onNotice({ kind: "machine", message: `a timer's command: ${reason}` });
+    const { message, reason = message } = machine.newest.errorOf(code);
+    onNotice({ kind: "machine", message: `a timer's command: ${reason}` });
   }
 }

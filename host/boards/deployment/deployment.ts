@@ -20,6 +20,7 @@ import type { DeploymentRecord, MachineFiles } from "./machine-files.js";
 
 /** The most peers whose reports are kept, which is far more than a cluster of boards has. */
 const MAX_PEERS = 64;
+const NONE_AHEAD = { version: 0, sha256: "", peer: 0, isTentative: false };
 
 export interface DeploymentOptions extends Pick<FileTransferOptions, "cluster" | "id" | "send"> {
   readonly machine: Pick<BoardMachine, "next" | "prepare" | "running">;
@@ -44,8 +45,8 @@ export class Deployment implements HelloFiles {
   readonly peers = new Map<NodeId, PeerReport>();
   readonly #options: DeploymentOptions;
   #record: DeploymentRecord | undefined;
-  /** The highest version that a peer runs. */
-  #ahead = { version: 0, sha256: "", peer: 0 };
+  /** The highest version that a peer runs. It is tentative if this member had no final identity when it heard of it. */
+  #ahead = NONE_AHEAD;
   #state: NeedState = "idle";
   /** Identifies the file that this member needs next, to which its present state refers. */
   #need = "";
@@ -97,7 +98,10 @@ export class Deployment implements HelloFiles {
     if (files.version < own.version) return isProceeding(files.state);
     if (standing === "unfounded") return false;
     if (files.running === own.running && standing === "same-cluster") this.learn(files.index, files.deployed);
-    if (files.version > this.#ahead.version) this.#ahead = { version: files.version, sha256: files.running, peer };
+    // That peer may have been of another cluster. If not, its next hello brings the version back.
+    if (this.#ahead.isTentative && standing === "same-cluster") this.#ahead = NONE_AHEAD;
+    if (files.version > this.#ahead.version)
+      this.#ahead = { version: files.version, sha256: files.running, peer, isTentative: standing === "founded" };
     this.update();
     return files.version > own.version && isProceeding(this.#state);
   }
