@@ -108,8 +108,9 @@ async function build(source: string, { client, flags, project, warn }: BuildCont
 async function fetchRunning(client: AdminClient, project: Project | undefined): Promise<MachineFile> {
   const { file, sha256 } = parseBody(machineSchema, await send(client, { method: "GET", path: MACHINE_PATH }));
   if (file !== undefined) return readMachineFile(Buffer.from(file, "base64"));
-  const recorded = project?.runningMachine === undefined ? undefined : readMachine(project.runningMachine);
-  if (recorded?.sha256 === sha256) return recorded;
+  const paths = [project?.recordedMachine, project?.imageMachine].filter((path) => path !== undefined);
+  const known = paths.map(readMachine).find((machine) => machine.sha256 === sha256);
+  if (known !== undefined) return known;
   throw new UsageError(
     `that member lacks the file of the running machine, ${sha256.slice(0, 8)}: build with --previous and that file, and deploy the result`,
   );

@@ -134,9 +134,16 @@ export class Project {
     return machinesIn(this.path(ProjectFile.COMPONENT))[0];
   }
 
-  /** The path of the machine that the cluster runs, as far as this directory knows. */
+  /** The path of the machine that `machine serve` last saw running, if it has run here. */
+  get recordedMachine(): string | undefined {
+    return [this.path(ProjectFile.RUNNING)].find(existsSync);
+  }
+
+  /** The path of the machine that the cluster presumably runs. An image with a later version counts as flashed. */
   get runningMachine(): string | undefined {
-    return existsSync(this.path(ProjectFile.RUNNING)) ? this.path(ProjectFile.RUNNING) : this.imageMachine;
+    const { imageMachine: image, recordedMachine: recorded } = this;
+    if (image === undefined || recorded === undefined) return recorded ?? image;
+    return readMachine(image).version > readMachine(recorded).version ? image : recorded;
   }
 
   recordRunning(bytes: Uint8Array): void {

@@ -101,6 +101,9 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const file = readMachineFile(bytes);
   const name = basename(source, ".ts");
   const warnings = [...built.warnings];
+  const recorded = flags.previous ?? project.recordedMachine ?? previous;
+  if (recorded !== previous && running?.sha256 !== file.sha256)
+    warnings.push(`this follows the last image. If you have not flashed that, run again with --previous ${recorded}`);
   if (!existsSync(project.path("main"))) copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
   if (isNew) writeBuildFiles(project, name);
   else if (!project.setting("DATAGRAM_KEY"))
