@@ -10,7 +10,7 @@ import { type Copy, format1, type MachineFile, readMachineFile, writeMachineFile
 import { At, MachineFileError, WrapperAt } from "./layout.js";
 import { WasmProgram } from "./program.js";
 import type { Call, Field } from "./schema.js";
-import { verifyMachine } from "./verify.js";
+import { verifyBuild } from "./verify.js";
 
 export interface BuiltMachine {
   readonly bytes: Uint8Array;
@@ -59,7 +59,7 @@ function assemble(
     previous,
     copies: mergeCopies(copies),
   });
-  verifyMachine(bytes);
+  verifyBuild(bytes);
   return bytes;
 }
 
@@ -120,7 +120,7 @@ async function buildOverFormat1(compiler: Compiler, exports: Exports, released: 
   } catch (error) {
     if (!(error instanceof MachineFileError)) throw error;
     const bytes = writeMachineFile(previous);
-    verifyMachine(bytes);
+    verifyBuild(bytes);
     const lack = "the file has format 1, without the texts of assertions and without trailing zeros in numbers";
     return { bytes, warnings: [`${lack}. In format 2, ${error.message}`] };
   }

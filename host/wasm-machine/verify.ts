@@ -1,20 +1,11 @@
 /** Checks that a file is a machine: one that has the same outcome on every engine, within the limits of a board. */
 
 import { Section } from "../core/wasm-reader.js";
-import {
-  bytesOf,
-  ExportKind,
-  FLOATS,
-  type Instruction,
-  isFloatAccess,
-  Op,
-  opensBlock,
-  type ParsedModule,
-  parseModule,
-} from "./binary.js";
+import { bytesOf, ExportKind, FLOATS, type Instruction, isFloatAccess, Op, parseModule } from "./binary.js";
 import { expectSound as expect, type MachineFile, readMachineFile } from "./file.js";
 import { entry, guardOf, meter, nanGuardOf, SCRATCH_TYPES } from "./guards.js";
 import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES, MAX_TOTAL_MEMORY_BYTES, MachineFileError } from "./layout.js";
+import { nestingBytesOf, stackBytesOf } from "./stack.js";
 
 const SECTIONS = [
   Section.TYPE,
@@ -25,14 +16,10 @@ const SECTIONS = [
   Section.CODE,
   Section.DATA,
 ];
-/** The parts of a frame in WAMR's interpreters, in bytes: its head with some operands, a local, and an open block. */
-const FRAME = { head: 96, local: 8, block: 20 };
 
 export interface MachineFacts {
   readonly memoryBytes: number;
   readonly stateBytes: number;
-  /** An estimate for the deepest chain of calls. */
-  readonly stackBytes: number;
 }
 
 function hasAt(code: readonly Instruction[], at: number, wanted: readonly Instruction[]): boolean {
@@ -59,42 +46,33 @@ function checkGuards(code: readonly Instruction[], scratch: number, memoryBytes:
   }
 }
 
-function frameBytes({ functions, types }: ParsedModule, index: number): number {
-  const { code = [], locals = [], type = 0 } = functions[index] ?? {};
-  let depth = 0;
-  let deepest = 0;
-  for (const { op } of code) {
-    depth += Number(opensBlock(op)) - Number(op === Op.END);
-    deepest = Math.max(deepest, depth);
-  }
-  return FRAME.head + FRAME.local * (locals.length + (types[type]?.parameters.length ?? 0)) + FRAME.block * deepest;
-}
-
-/**
- * Estimates the stack that a function needs with its deepest chain of calls.
- * @param known the functions that were visited; a function's value is undefined while its callees are
- */
-function stackBytesOf(module: ParsedModule, index: number, known: Map<number, number | undefined>): number {
-  const found = known.get(index);
-  if (found !== undefined) return found;
-  if (known.has(index))
-    throw new MachineFileError("a function calls itself, and engines differ in how deep that may go: use a loop");
-  known.set(index, undefined);
-  const calls = (module.functions[index]?.code ?? []).filter(({ op }) => op === Op.CALL);
-  const bytes =
-    frameBytes(module, index) + Math.max(0, ...calls.map(({ operand }) => stackBytesOf(module, operand, known)));
-  known.set(index, bytes);
-  return bytes;
-}
-
 /**
  * Checks that a file is a valid machine, and its previous machine too.
+ * @returns its sizes, with an estimate of the stack for its deepest chain of calls
  * @throws {MachineFileError}
  */
-export function verifyMachine(bytes: Uint8Array): MachineFacts {
+export function verifyMachine(bytes: Uint8Array): MachineFacts & { readonly stackBytes: number } {
   const file = readMachineFile(bytes);
   if (file.previous !== undefined) verifyModule(file.previous);
-  return verifyModule(file);
+  return { ...verifyModule(file), stackBytes: stackBytesOf(parseModule(file.module)) };
+}
+
+/**
+ * Checks a file that was just built. Files of earlier releases may need more stack, and still load.
+ * @throws {MachineFileError}
+ */
+export function verifyBuild(bytes: Uint8Array): void {
+  expectStack(
+    verifyMachine(bytes).stackBytes,
+    "shorten the longest functions with loops, and keep lists of numbers in a StaticArray",
+  );
+}
+
+function expectStack(bytes: number, hint: string): void {
+  if (bytes <= MAX_STACK_BYTES) return;
+  throw new MachineFileError(
+    `its deepest chain of calls takes about ${bytes} bytes of stack, and a machine at most ${MAX_STACK_BYTES}: ${hint}`,
+  );
 }
 
 /**
@@ -125,10 +103,6 @@ export function verifyModule(file: MachineFile): MachineFacts {
       expect(hasAt(code, 0, entry(code[2]?.operand ?? 0)), "an export does not limit its steps");
     else checkGuards(code, Math.max(scratch, 0), memoryBytes);
   }
-  const known = new Map<number, number | undefined>();
-  const stackBytes = Math.max(...entries.map((index) => stackBytesOf(module, index, known)));
-  if (stackBytes <= MAX_STACK_BYTES) return { memoryBytes, stateBytes, stackBytes };
-  throw new MachineFileError(
-    `its deepest chain of calls takes about ${stackBytes} bytes of stack, and a machine at most ${MAX_STACK_BYTES}: nest fewer calls and blocks`,
-  );
+  expectStack(nestingBytesOf(module), "nest fewer calls and blocks");
+  return { memoryBytes, stateBytes };
 }
