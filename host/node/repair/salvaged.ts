@@ -25,42 +25,17 @@ export class Salvaged implements Holdings {
   ) {
     const { damaged, headers, intact } = snapshots;
     const commit = Math.max(log.compacted, ...damaged.keys(), ...intact.map(({ index }) => index));
-    // A snapshot from a leader may have been acknowledged, whatever the log says.
-    const head = commit > log.head.index ? { index: commit, term: undefined } : log.head;
-    const isAtSnapshot = head.term === undefined && head.index === commit;
-    const term = head.term ?? (isAtSnapshot ? headers.find(({ index }) => index === commit)?.term : undefined);
-    this.endsAtSnapshot = isAtSnapshot && term === undefined && log.head.index <= log.compacted;
-    const highestTerm = log.isVoteKnown ? log.term : Number.MAX_SAFE_INTEGER;
-    const isExact = log.head.term !== undefined || log.head.index <= log.compacted;
-    const bound = { index: head.index, term: (isExact ? term : undefined) ?? highestTerm };
-    const parentOf = ({ first, followsSnapshot, parent }: Span) =>
-      parent ?? (followsSnapshot === true ? headers.find(({ index }) => index === first - 1)?.term : undefined);
-    const fromSnapshots = intact.map(({ configuration, index, term }) => ({ index, term, bytes: configuration }));
-    const [latest] = [...log.configurations, ...(log.copies?.configurations ?? []), ...fromSnapshots].sort((a, b) =>
-      compare(b, a),
-    );
-    const { lastConfiguration: last } = log;
-    const isLast = last !== undefined && latest !== undefined && compare(last, latest) === 0;
+    const { bound, endsAtSnapshot } = boundOf(log, headers, commit);
+    this.endsAtSnapshot = endsAtSnapshot;
     this.own = {
       term: Math.max(log.term, newest(headers).term),
       isLeader: false,
       isRunning: false,
       commit,
-      bound: newest([bound, ...headers]),
-      spans: [...log.spans, ...lostStarts(log)].map((span) => ({
-        first: span.first,
-        last: span.last,
-        term: span.term,
-        parent: parentOf(span),
-        followsSnapshot: span.followsSnapshot === true,
-        isLost: span.isLost === true,
-      })),
+      bound,
+      spans: spansOf(log, headers),
       snapshots: intact.map(({ bytes, index, term }) => ({ bytes, index, term })),
-      configuration:
-        latest === undefined
-          ? { index: 0, members: initialMembers }
-          : { index: latest.index, members: decodeConfiguration(latest.bytes).members },
-      mayHideConfiguration: !isLast && (last === undefined || last.index > newest(intact).index),
+      ...configurationOf(log, intact, initialMembers),
     };
   }
 
@@ -157,6 +132,47 @@ export class Salvaged implements Holdings {
       throw error;
     }
   }
+}
+
+/** The latest position that the node can have acknowledged. Where its term is lost, the highest possible one counts. */
+function boundOf(log: LogScan, headers: readonly SnapshotInfo[], commit: number) {
+  // A snapshot from a leader may have been acknowledged, whatever the log says.
+  const head = commit > log.head.index ? { index: commit, term: undefined } : log.head;
+  const isAtSnapshot = head.term === undefined && head.index === commit;
+  const term = isAtSnapshot ? termAt(headers, commit) : head.term;
+  const isLogEmpty = log.head.index <= log.compacted;
+  const isExact = term !== undefined && (log.head.term !== undefined || isLogEmpty);
+  const highestTerm = log.isVoteKnown ? log.term : Number.MAX_SAFE_INTEGER;
+  return {
+    bound: newest([{ index: head.index, term: isExact ? term : highestTerm }, ...headers]),
+    endsAtSnapshot: isAtSnapshot && term === undefined && isLogEmpty,
+  };
+}
+
+/** The log's spans. A span that follows a snapshot learns its parent's term from that snapshot's header. */
+function spansOf(log: LogScan, headers: readonly SnapshotInfo[]): Inventory["spans"] {
+  return [...log.spans, ...lostStarts(log)].map(({ first, followsSnapshot = false, isLost = false, ...span }) => {
+    const parent = span.parent ?? (followsSnapshot ? termAt(headers, first - 1) : undefined);
+    return { first, last: span.last, term: span.term, parent, followsSnapshot, isLost };
+  });
+}
+
+/** The latest configuration in the intact data, and whether the damage may hide a later one. */
+function configurationOf(log: LogScan, intact: readonly KeptSnapshot[], initialMembers: readonly MemberInfo[]) {
+  const fromSnapshots = intact.map(({ configuration, index, term }) => ({ index, term, bytes: configuration }));
+  const known = [...log.configurations, ...(log.copies?.configurations ?? []), ...fromSnapshots];
+  const [latest] = known.sort((a, b) => compare(b, a));
+  const { lastConfiguration: last } = log;
+  const isLast = last !== undefined && latest !== undefined && compare(last, latest) === 0;
+  const members = latest === undefined ? initialMembers : decodeConfiguration(latest.bytes).members;
+  return {
+    configuration: { index: latest?.index ?? 0, members },
+    mayHideConfiguration: !isLast && (last === undefined || last.index > newest(intact).index),
+  };
+}
+
+function termAt(headers: readonly SnapshotInfo[], index: number): number | undefined {
+  return headers.find((header) => header.index === index)?.term;
 }
 
 /** The starts of terms that the intact entries do not show, as spans without data. */
