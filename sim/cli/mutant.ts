@@ -13,6 +13,9 @@ import { runOnce } from "./run.js";
 import type { SimFlags } from "./sim-flags.js";
 
 const MINUTE = 60_000;
+const LEGEND =
+  "in t3* [1 1] 3, the node is in term 3 and leads (*). Its log shows each entry's term, with the committed entries " +
+  "in brackets, and ~ for an entry that a snapshot has replaced";
 
 /** Refuses a flag outside a clone: the package lacks the core's sources, and the modules that compile mutants. */
 function expectClone(flag: string, name: string): void {
@@ -56,6 +59,7 @@ export async function showSituation(name: string): Promise<void> {
   try {
     const play = (file: string, which = situation) => playSituation(which, new V8Core(moduleOf(file)));
     const mutant = await compileUnlessEdited(situation.mutant, directory);
+    tell(LEGEND);
     if (mutant !== undefined) {
       say(drawSituation(situation, play(mutant), playSituation(situation, new V8Core())).join("\n"));
       return;

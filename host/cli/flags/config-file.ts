@@ -9,6 +9,7 @@ import { UsageError } from "../process/output.js";
  * name.
  */
 const NULL = /^(null|Null|NULL|~)$/;
+const JS_COMMENT = /(?<=^|[\s,{])\/[/*]/;
 const FORM = 'write a line for each flag, such as "data: data/1"';
 
 /**
@@ -23,7 +24,14 @@ export function readConfigFile(file: string, names: readonly string[], repeatabl
   const at = (offset = 0) => `${file}, line ${lineCounter.linePos(offset).line}`;
   // The failsafe schema makes no numbers: a cluster may be called 007.
   const options = { schema: "failsafe", lineCounter, prettyErrors: false, uniqueKeys: false } as const;
-  const { contents, errors } = parseDocument(withPlainSpaces(readTextFile(file)), options);
+  const text = withPlainSpaces(readTextFile(file));
+  const { contents, errors } = parseDocument(text, options);
+  // Only a file that fails is searched, because a value may look like a comment.
+  const blameComment = () => {
+    const offset = text.search(JS_COMMENT);
+    if (offset >= 0) throw new UsageError(`${at(offset)}: remove this comment, or begin it with # as in YAML`);
+  };
+  if (errors.length > 0) blameComment();
   for (const { message, pos } of errors) throw new UsageError(`${at(pos[0])}: ${message}; ${FORM}`);
   const settings = new Map<string, { readonly values: readonly string[]; readonly source: string }>();
   if (contents === null) return settings;
@@ -31,6 +39,7 @@ export function readConfigFile(file: string, names: readonly string[], repeatabl
   for (const { key, value } of contents.items) {
     const source = at(key.range[0]);
     const name = names.find((known) => plain(known) === plain(String(key)));
+    if (JS_COMMENT.test(String(key))) blameComment();
     if (name === undefined) throw new UsageError(`${source}: there is no flag --${key}; ${hintFor(String(key))}`);
     if (settings.has(name))
       throw new UsageError(`${source}: ${name} is set twice; keep one line, with a list if it has several values`);

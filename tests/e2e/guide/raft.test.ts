@@ -16,9 +16,10 @@ import { commands } from "./snippets.js";
 test.each(Object.keys(SITUATIONS))("the situation %s goes wrong without its rule", async (name) => {
   const [command] = commands("raft", `--situation ${name}\n`);
   expect(command?.line).toBe(`npm run sim -- --situation ${name}`);
-  const { code, stdout } = await runCli(["sim", "--situation", name]);
+  const { code, stderr, stdout } = await runCli(["sim", "--situation", name]);
   expect([code, stdout]).toEqual([0, `${command?.shown.join("\n")}\n`]);
   expect(stdout).toContain("\nBroken: ");
+  expect(stderr).toContain("is in term 3 and leads");
 });
 
 test("a situation runs on the reader's edit of its rule", () =>
