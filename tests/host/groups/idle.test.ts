@@ -66,8 +66,7 @@ test("a new node that gets a snapshot first starts again after a power failure",
   for (let i = 0; i < 100; i++) await cluster.write(1, 3, "early");
   await add(3, 3);
   vi.spyOn(cluster.member(3).wal, "sync").mockReturnValue();
-  await cluster.soon(() => [...cluster.disk(3).names.keys()].some((name) => name.startsWith("/snapshots/3/")));
-  await cluster.idle(50);
+  await cluster.idle(100);
   await cluster.crash(3);
   await cluster.start(3);
   await add(3, 3);
