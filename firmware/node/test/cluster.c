@@ -249,7 +249,7 @@ static void start(board *own, uint32_t members) {
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
   };
-  if (mr_node_start(&own->node, &core, &own->platform, &options) != 0) cluster_give_up(own->node.problem);
+  if (mr_node_start(&own->node, &core, &own->platform, &options) != 0 && own->id != failing_id) cluster_give_up(own->node.problem);
 }
 
 void cluster_start(uint32_t id, uint32_t members, uint32_t sectors) {

@@ -19,6 +19,10 @@ function(metalraft_posix_node)
   # For the tests: it fails when it is told to (node_main.c).
   metalraft_posix_program(metalraft-node-faults)
   target_compile_definitions(metalraft-node-faults PRIVATE METALRAFT_NODE_FAULTS=1)
+  # For the tests: its machine has only a chip's stack.
+  metalraft_posix_program(metalraft-node-chip-stack)
+  target_sources(metalraft-node-chip-stack PRIVATE wasm/wasm_machine.c)
+  target_compile_options(metalraft-node-chip-stack PRIVATE -UMETALRAFT_MACHINE_STACK_BYTES)
 
   # Boards in one process, on the real core, with a network that a test moves by hand (tests/firmware/in-process.test.ts).
   add_library(test_cluster STATIC node/test/cluster.c node/test/tally.c flash/test/nor_model.c)
@@ -29,6 +33,10 @@ function(metalraft_posix_node)
     string(REPLACE "_" "-" program metalraft-${name}-test)
     add_executable(${program} node/test/${name}_test.c)
     target_link_libraries(${program} PRIVATE test_cluster)
+  endforeach()
+  foreach(name absence limits)
+    add_executable(metalraft-${name}-test node/test/${name}_test.c node/test/story.c)
+    target_link_libraries(metalraft-${name}-test PRIVATE test_cluster)
   endforeach()
   add_executable(metalraft-decimal-test wasm/test/decimal_test.c)
   target_link_libraries(metalraft-decimal-test PRIVATE test_cluster)

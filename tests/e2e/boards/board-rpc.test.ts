@@ -156,13 +156,13 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     expect((await lone.board.status())?.keys).toBe(1);
   });
 
-  it("is refused when there are lanes of too many askers", async () => {
+  it("of a node that is no member is refused when all lanes are taken", async () => {
     const lone = await Lone.start();
     const term = await lone.term();
     for (let n = 0; n < 16; n++) {
       expect((await lone.asked({ term, from: 10 + Math.floor(n / 4), lane: n % 4 })).status).toBe(StatusCode.OK);
     }
-    expect((await lone.asked({ term, from: 20 })).status).toBe(StatusCode.BUSY);
+    expect((await lone.asked({ term, from: 20 })).status).toBe(StatusCode.NOT_LEADER);
     expect((await lone.asked({ term, from: 13, lane: 3, number: 2 })).status).toBe(StatusCode.OK);
   });
 
