@@ -113,6 +113,11 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     return this.#store.get(key);
   }
 
+  /** Whether the response to a command with this idempotency key is stored. */
+  hasIdempotencyKey(key: string): boolean {
+    return this.#machine.hasKey(key);
+  }
+
   /** All keys and their entries, in the order of the keys' bytes. */
   entries(): IterableIterator<[string, KvEntry]> {
     return this.#store.entries();
@@ -200,7 +205,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
 }
 
 /** The store command in an entry; none if it only concerns a session. */
-function commandIn(bytes: Uint8Array): Uint8Array {
+export function commandIn(bytes: Uint8Array): Uint8Array {
   if (!isEnvelope(bytes)) return bytes;
   const envelope = decodeEnvelope(bytes);
   return "command" in envelope ? envelope.command : new Uint8Array(0);

@@ -98,9 +98,14 @@ export function isRequest(bytes: Uint8Array): boolean {
   return bytes[0] === FORMAT;
 }
 
+/** The kind of a request, without decoding it; undefined for other bytes. */
+export function kindOfRequest(bytes: Uint8Array): StoreRequest["kind"] | undefined {
+  return isRequest(bytes) ? KINDS[bytes[1] ?? 0] : undefined;
+}
+
 /** Whether the bytes are the request that turns users on. Other kinds are not decoded. */
 export function enablesAuth(bytes: Uint8Array): boolean {
-  if (!isRequest(bytes) || KINDS[bytes[1] ?? 0] !== "rules") return false;
+  if (kindOfRequest(bytes) !== "rules") return false;
   const { asked } = decodeRequest(bytes);
   return asked.kind === "rules" && asked.change.kind === "enable";
 }

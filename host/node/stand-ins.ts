@@ -55,7 +55,7 @@ export function encodeEntry(term: number, kind: number, payload: Uint8Array): Ui
   return bytes;
 }
 
-function survivorsOf(log: LossyLog): SurvivingLog {
+export function survivorsOf(log: LossyLog): SurvivingLog {
   const { dropped } = log;
   const snapshotIndex = log.snapshot?.index ?? 0;
   return {

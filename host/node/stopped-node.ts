@@ -22,7 +22,8 @@ import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { snapshotIndex } from "../storage/fs/snapshot-names.js";
 import { writeOffline } from "../storage/offline-writes.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
-import type { SnapshotStore } from "../storage/snapshot/store.js";
+import { splitImage } from "../storage/snapshot/image.js";
+import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
 import { getInteger } from "../storage/wal/format.js";
 import { Log } from "../storage/wal/log.js";
 import { LogReader } from "../storage/wal/reader.js";
@@ -35,8 +36,9 @@ import { BadConfigurationError } from "./errors.js";
 import type { NodeNotice } from "./options.js";
 import { chooseSnapshot, continuesFrom, examine, TERM_LEAP } from "./recovery.js";
 import { LossyLog } from "./repair/lossy-log.js";
+import { CHUNK_BYTES } from "./repair/protocol.js";
 import { Salvaged } from "./repair/salvaged.js";
-import { encodeEntry, type StandIns, withStandIns } from "./stand-ins.js";
+import { encodeEntry, type StandIns, type SurvivingLog, survivorsOf, withStandIns } from "./stand-ins.js";
 
 /** The hint for when a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
@@ -148,7 +150,35 @@ export class StoppedNode {
     }));
   }
 
-  async #withSalvage<T>(use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage) => Promise<T>): Promise<T> {
+  /** Calls `use` with the commands that a recovery keeps, and the machine's part of the snapshot before them. */
+  replay<T>(use: (log: SurvivingLog, state: Iterable<Uint8Array>) => T): Promise<T> {
+    return this.#withSalvage(async (_, log, __, store) =>
+      use(survivorsOf(log), log.snapshot ? stateIn(store, log.snapshot) : []),
+    );
+  }
+
+  /**
+   * Like {@link write}, but replaces the log and the snapshots with one snapshot. That supersedes the old log as soon as
+   * it is durable, like a snapshot from a leader.
+   * @param image the new configuration, and the state after the whole log
+   */
+  async writeImage(image: Iterable<Uint8Array>): Promise<WrittenConfiguration> {
+    const { lastIndex, lastTerm, term } = await this.read();
+    const position = { term: Math.max(term, lastTerm) + TERM_LEAP, index: lastIndex + 1 };
+    await this.#withSalvage(async (_, __, salvage, store) => {
+      const older = await store.open();
+      const writer = store.begin(position);
+      for (const piece of image) await writer.write(piece);
+      await writer.commit();
+      await salvage.replace({ term: position.term, vote: 0, compacted: position.index }, []);
+      for (const index of older) if (index !== position.index) await store.remove(index);
+    });
+    return position;
+  }
+
+  async #withSalvage<T>(
+    use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage, store: SnapshotStore) => Promise<T>,
+  ): Promise<T> {
     const options = { directory: this.#directory, fileSystem: this.#fs };
     const salvage = await new WalStorage({ ...options, lock: this.#lock, random: this.#random }).repair.salvage();
     const store = new DiskSnapshotStore(options);
@@ -156,7 +186,7 @@ export class StoppedNode {
       const salvaged = await Salvaged.read(salvage, store, this.#snapshots(), []);
       const [span] = salvaged.log.spans;
       if (span !== undefined) this.#checkOwnLog(salvaged.read(span).next().value);
-      return await use(salvaged, new LossyLog(salvaged), salvage);
+      return await use(salvaged, new LossyLog(salvaged), salvage, store);
     } finally {
       await store.close();
     }
@@ -213,8 +243,7 @@ export class StoppedNode {
     checkRecoveredMembers(this.#id, members);
     const state = await this.read();
     if (state.loss !== undefined) {
-      const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
-      return this.#withSalvage((salvaged, log, salvage) =>
+      return this.#withSalvage((salvaged, log, salvage, store) =>
         writeLossy({ salvage, salvaged, log, store, standIns }, members),
       );
     }
@@ -302,6 +331,16 @@ export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]
   // Refuses members that cannot be encoded.
   encodeConfiguration(members);
   return own;
+}
+
+/** The machine's part of a snapshot. A witness's snapshot has none. */
+function* stateIn(store: SnapshotStore, { bytes, index }: SnapshotInfo): Generator<Uint8Array> {
+  for (let at = 0; at < bytes; at += CHUNK_BYTES) {
+    const piece = new Uint8Array(Math.min(CHUNK_BYTES, bytes - at));
+    store.read(index, at, piece);
+    const state = at === 0 ? splitImage(piece)?.machine : piece;
+    if (state !== undefined && state.length > 0) yield state;
+  }
 }
 
 function lock(fs: FileSystem, directory: string): DirectoryLock {

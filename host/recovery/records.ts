@@ -1,6 +1,7 @@
 /** The records in the directory of a stopped member. Each kind has its own files; a recovery reads and renews them through one interface. */
 
 import type { MemberInfo } from "../core/configuration.js";
+import { CLUSTER_VERSION } from "../kv/request.js";
 import { BoardIdentityFile } from "../member/directory/identity-file.js";
 import { type MemberFacts, MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { initialFacts, RECORD_FILE } from "../member/directory/replica-record.js";
@@ -16,6 +17,7 @@ import type { NodeId } from "../traits/transport.js";
 import { drawIdentity, formatCluster } from "../transport/cluster-identity.js";
 import { drawFinalIdentity } from "../transport/udp/identity.js";
 import { replicaStandIns } from "./replica-stand-ins.js";
+import type { RecordedFacts } from "./store-replay.js";
 import { storeStandIns } from "./store-stand-ins.js";
 
 export interface Renewal {
@@ -35,6 +37,8 @@ export interface StoppedRecord {
   /** Why the cluster's name cannot change; undefined if it can. */
   readonly fixedName?: string;
   readonly standIns?: StandIns;
+  /** Set for a server whose log this release can replay. */
+  readonly store?: RecordedFacts | undefined;
   /** Makes the directory that of a new cluster. Durable when it resolves. */
   renew(renewal: Renewal): Promise<void>;
 }
@@ -91,9 +95,12 @@ function boardMemberRecord(directory: string, fileSystem: FileSystem): StoppedRe
 
 async function serverRecord(directory: string, fileSystem: FileSystem): Promise<StoppedRecord> {
   // Only here, so that a program without a server does not load the schema's library.
-  const { initialMembersOf, readNodeRecord, writeNodeRecord } = await import("../member/directory/node-record.js");
+  const { initialMembersOf, readNodeRecord, USERS_NAME, writeNodeRecord } = await import(
+    "../member/directory/node-record.js"
+  );
   const found = readNodeRecord(directory, fileSystem);
-  if (found === undefined) return unnamedServerRecord(directory, fileSystem);
+  const store = { clusterVersion: found?.clusterVersion, hasUsers: fileSystem.list(directory).includes(USERS_NAME) };
+  if (found === undefined) return { ...unnamedServerRecord(directory, fileSystem), store };
   const renew = async (renewal: Renewal) => {
     const cluster = renewal.cluster === undefined ? found.cluster : `0x${renewal.cluster.toString(16)}`;
     const identity =
@@ -108,6 +115,7 @@ async function serverRecord(directory: string, fileSystem: FileSystem): Promise<
     id: found.id,
     hasIdentity: true,
     standIns: (log) => storeStandIns(log, found.clusterVersion),
+    store: (found.clusterVersion ?? 0) <= CLUSTER_VERSION ? store : undefined,
     renew,
   };
 }

@@ -6,9 +6,12 @@
  * In the other order, the old members could overwrite it.
  */
 
+import { randomBytes } from "node:crypto";
+import { concatenated } from "../base/concatenated.js";
 import { directoryOf } from "../base/directory-option.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
-import type { MemberInfo } from "../core/configuration.js";
+import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
+import { restoredImage } from "../kv/restored-image.js";
 import {
   checkRecoveredMembers,
   StoppedNode,
@@ -19,10 +22,13 @@ import {
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { StorageError } from "../traits/storage.js";
 import { readRecord, type StoppedRecord } from "./records.js";
+import { replayStore, type StoreForecast, type StoreReplay } from "./store-replay.js";
 
 export interface StoppedMemberOptions extends StoppedNodeOptions {
   /** The cluster's name from now on. A replica's cannot change. */
   readonly cluster?: bigint | undefined;
+  /** The time in ms since 1970, from which a server's new revision follows. Simulations set it to be repeatable. */
+  readonly timeOfDay?: number;
 }
 
 const OPTIONS = [
@@ -34,6 +40,7 @@ const OPTIONS = [
   "storage",
   "random",
   "cluster",
+  "timeOfDay",
 ] satisfies (keyof StoppedMemberOptions)[];
 
 /**
@@ -45,6 +52,8 @@ const OPTIONS = [
 export class StoppedMember {
   readonly #options: StoppedMemberOptions;
   readonly #node: StoppedNode;
+  /** A server's replayed store, which is kept from `read` until `write`. */
+  #replayed: StoreReplay | undefined;
 
   /** Locks the directory. Throws a StorageError if there is no such directory, or the node is running. */
   constructor(options: StoppedMemberOptions) {
@@ -61,23 +70,34 @@ export class StoppedMember {
    * Reads everything, and changes nothing.
    * @throws {StorageError} if the directory is another member's, has no log, or is damaged and no loss is accepted.
    */
-  async read(): Promise<StoppedState> {
-    await this.#record();
-    return this.#node.read();
+  async read(): Promise<StoppedState & { readonly store?: StoreForecast }> {
+    const { store } = await this.#record();
+    const state = await this.#node.read();
+    if (store === undefined) return state;
+    this.#replayed ??= await this.#node.replay((log, snapshot) => replayStore(log, snapshot, store));
+    return { ...state, store: this.#replayed.forecast };
   }
 
   /**
    * Draws a new identity for the cluster, appends a configuration to the log in a new term, and makes both durable.
+   * A server gets a snapshot in place of its log, with a revision above all of the old cluster.
    * @param members must include this node as a voter that is not a witness, because only it has data
    * @throws {BadConfigurationError} for invalid members, before anything is written
    * @throws {StorageError} as `read` does, and if the disk fails; you may call it again
    */
   async write(members: readonly MemberInfo[]): Promise<WrittenConfiguration> {
-    const { cluster, id, random = Math.random } = this.#options;
+    const { cluster, id, random = Math.random, timeOfDay = Date.now() } = this.#options;
     const own = checkRecoveredMembers(id, members);
     const record = await this.#record();
-    await record.renew({ own, before: await this.#node.read(), cluster, random });
-    return this.#node.write(members, record.standIns);
+    await record.renew({ own, before: await this.read(), cluster, random });
+    const machine = this.#replayed?.machine;
+    this.#replayed = undefined;
+    if (machine?.space.counts !== true) return this.#node.write(members, record.standIns);
+    const image = concatenated([encodeConfiguration(members)], machine.snapshot());
+    // The secret that signs tokens must not come from Math.random.
+    const draw =
+      random === Math.random ? randomBytes : (length: number) => Uint8Array.from({ length }, () => random() * 256);
+    return this.#node.writeImage(restoredImage(image, { timeOfDay, randomBytes: draw }).pieces);
   }
 
   async #record(): Promise<StoppedRecord> {

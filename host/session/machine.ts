@@ -83,6 +83,11 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionResp
     return this.#keys.size;
   }
 
+  /** Whether this idempotency key is stored. */
+  hasKey(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
   apply(bytes: Uint8Array, position: EntryPosition): SessionResponse<Result> {
     if (!isEnvelope(bytes)) return { kind: "plain", result: this.#inner.apply(bytes, position, this.#logTime) };
     let envelope: Envelope;

@@ -9,6 +9,7 @@ import { describeRanges } from "../../node/repair/inventory.js";
 import type { StoppedState } from "../../node/stopped-node.js";
 import { readRecord, type StoppedRecord } from "../../recovery/records.js";
 import { StoppedMember } from "../../recovery/stopped-member.js";
+import type { StoreForecast } from "../../recovery/store-replay.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 import { recordRecoveredStart } from "../../server/lifecycle/recovered-start.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -81,8 +82,8 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);
-    for (const line of warning(own, flags, state, record)) tell(line);
-    const report = { id: own, ...describe(state) };
+    for (const line of [...warning(own, flags, state, record), ...storeWarning(state.store)]) tell(line);
+    const report = { id: own, ...describe(state), ...state.store };
     if (flags.yes !== true) {
       tell("nothing was changed. If this is what you want, repeat the command with --yes");
       if (flags.json === true) sayJson({ ...report, done: false });
@@ -213,6 +214,25 @@ function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[]
         "entries-lost or repair-waits. They copy each other's intact entries, so that only entries without any copy are dropped",
     );
   return lines;
+}
+
+/** The consequences for a server's keys, watchers and users. */
+function storeWarning(forecast: StoreForecast | undefined): string[] {
+  if (forecast === undefined) return [];
+  const { failing, losesLogin, raisesRevision } = forecast;
+  const lines = failing.map(({ index, reason, request }) => `FAILS: entry ${index}, ${request}: ${reason}`);
+  if (lines.length > 0) lines.push("those entries follow a dropped one. Some may have failed in the old cluster too");
+  if (raisesRevision)
+    lines.push(
+      "revisions continue above all of the old cluster, as after a restore: its watchers are told to list again",
+    );
+  return [
+    ...lines,
+    losesLogin
+      ? "WARNING: AUTHENTICATION WILL BE OFF, because entries about users are lost. Keep clients away until you have " +
+        "added the missing users and roles, and run metalraft auth enable"
+      : "a lost entry may have changed a user, a password or a role, or turned authentication on or off: repeat any recent change of those",
+  ];
 }
 
 function nodes(ids: readonly number[]): string {

@@ -21,10 +21,10 @@ const VERSION_ENTRY = encodeRequest({ kind: "clusterVersion", version: CLUSTER_V
 export function recoveryOf(world: ServerContext, host: ServerHost, random: Rng): Program {
   const { directory, own } = nodeOf(host);
   let acceptsLoss: boolean | undefined;
-  return async ({ fileSystem, incarnation }) => {
+  return async ({ fileSystem, incarnation, runtime }) => {
     acceptsLoss ??= !random.oneIn(4) && (await loseVersion(host, directory, fileSystem, random));
     const options = { id: own.id, directory, fileSystem, acceptsLoss, random: () => incarnation.random() };
-    const stopped = new StoppedMember(options);
+    const stopped = new StoppedMember({ ...options, timeOfDay: runtime.timeOfDay() });
     const { loss } = await stopped.read();
     await stopped.write([own]);
     if (loss !== undefined && loss.dropped.length > 0) world.probe("servers recovered with a loss");

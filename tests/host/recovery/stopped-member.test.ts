@@ -1,6 +1,6 @@
 /** A recovery loses only the commands that it names, and never leaves the new configuration with the old identity. */
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
@@ -13,8 +13,10 @@ import {
   startReplica,
 } from "../../../host/index.js";
 import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
+import { StoppedNode as StoppedLog } from "../../../host/node/stopped-node.js";
 import { TICKET } from "../../../host/replica/calls/commands.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
+import { EntryKind, kindOfEntry } from "../../../host/replica/state/entry.js";
 import { sessionStandIns } from "../../../host/session/stand-ins.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
@@ -45,7 +47,7 @@ function removeSnapshots(data: string): void {
   for (const name of readdirSync(data).filter((file) => file.endsWith(".snap"))) rmSync(join(data, name));
 }
 
-function damage(data: string, text: string): void {
+function damage(data: string, text: string | Buffer): void {
   const file = join(data, "wal-0000000001.log");
   const bytes = readFileSync(file);
   expect(bytes.includes(text)).toBe(true);
@@ -121,6 +123,36 @@ test("a client's commands survive the loss of the entry that opens its session",
   damage(data, "client");
   expect(await recover(data)).toHaveLength(1);
   expect(await (await start(data)).queries.lines()).toEqual(LINES);
+});
+
+test("whichever entry of a replica is dropped, all other commands survive", async () => {
+  const original = temporaryDirectory();
+  const replica = (await start(original)) as unknown as RunningReplica;
+  await replica.calls.openSession(77, {});
+  const lines: string[] = [];
+  for (const sequence of [1, 2]) {
+    for (const options of [{}, { key: `key-${sequence}` }, { [TICKET]: { session: 77, sequence, lowest: 1 } }]) {
+      lines.push(`line ${lines.length}`);
+      await replica.commands["add"]?.(lines.at(-1), { timeout: 10_000, ...options });
+    }
+  }
+  await replica.stop();
+  removeSnapshots(original);
+  const stopped = new StoppedLog({ id: 1, directory: original });
+  const entries = await stopped.replay((log) => Array.from(log.commands(), ({ command }) => Buffer.from(command)));
+  stopped.release();
+  expect(new Set(entries.map(kindOfEntry))).toEqual(new Set(Object.values(EntryKind)));
+  for (const entry of entries) {
+    const data = temporaryDirectory();
+    cpSync(original, data, { recursive: true });
+    damage(data, entry);
+    await recover(data);
+    const recovered = await start(data);
+    expect(await recovered.queries.lines(), `kind ${kindOfEntry(entry)}`).toEqual(
+      lines.filter((line) => !entry.includes(line)),
+    );
+    await recovered.stop();
+  }
 });
 
 test("a session of a SessionMachine is opened again, at the first time after the gap", () => {
