@@ -86,6 +86,8 @@ export class PodMembership {
   #isRemoved = false;
   /** The last number of pods that Kubernetes gave. */
   #replicas: number | undefined;
+  /** Whether Kubernetes has responded to the latest question. Otherwise, more pods may be wanted by now. */
+  #isCountCurrent = false;
   #foreignPods = "";
   /** When this node last had a leader, or last tried to bring the surplus pods back. */
   #leaderSeenAt: number;
@@ -131,8 +133,11 @@ export class PodMembership {
   async beforeStop(): Promise<void> {
     this.stop();
     const { releaseVolume, server, volume } = this.#options;
-    const hasLeft = await this.#leave();
+    const isJoining = server.node.members().length === 0;
+    const hasLeft = !isJoining && (await this.#leave());
     const { lastIndex, running } = server.status;
+    // The request to add the node may be in flight. If the node ran on, it could catch up and become a voter.
+    if (isJoining && running) await server.node.stop();
     const isEmpty = running && lastIndex === 0 && volume.damagedDirectory() === undefined;
     if (hasLeft || server.store.isRemoved || isEmpty) await releaseVolume?.();
   }
@@ -144,13 +149,12 @@ export class PodMembership {
    */
   async #leave(): Promise<boolean> {
     const { log, runtime, scaleDownTimeout = DEFAULT_SCALE_DOWN_TIMEOUT_S, server, set } = this.#options;
-    if (server.node.members().length === 0) return false;
     const begun = runtime.now();
     for (let left = STOP_QUESTIONS; !(await this.#askReplicas()) && left > 1; left--)
       await sleep(runtime, STOP_POLL_MS);
     const isLeaving = () => set.isSurplus(set.ordinal, this.#replicas ?? 0) && !server.store.isRemoved;
     const wasLeaving = isLeaving();
-    if (!wasLeaving && this.#surplus().length === 0) return false;
+    if (!wasLeaving && (!this.#isCountCurrent || this.#surplus().length === 0)) return false;
     if (wasLeaving) log.info({ replicas: this.#replicas }, "this pod is no longer wanted: leaving the cluster");
     const surplusPods = this.#surplus().flatMap(({ address }) => httpAddressIn(address) ?? []);
     for (let hasWarned = false; wasLeaving ? isLeaving() : this.#surplus().length > 0; await this.#askReplicas()) {
@@ -279,6 +283,7 @@ export class PodMembership {
 
   async #removeSurplus(): Promise<void> {
     const { set } = this.#options;
+    if (!this.#isCountCurrent) throw new UsageError("Kubernetes does not say how many pods are wanted");
     const desired: DesiredState = (found) => {
       const surplus = found.members.filter(({ raft }) => set.hasSurplus(raft, this.#replicas ?? 0));
       return absent(surplus.map(({ id }) => id))(found);
@@ -347,7 +352,8 @@ export class PodMembership {
   async #askReplicas(): Promise<boolean> {
     const replicas = await this.#options.replicas();
     this.#replicas = replicas ?? this.#replicas;
-    return replicas !== undefined;
+    this.#isCountCurrent = replicas !== undefined;
+    return this.#isCountCurrent;
   }
 
   /** The members in this node's log whose pods are no longer wanted. */

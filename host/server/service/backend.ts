@@ -46,6 +46,7 @@ export interface BackendProgress {
   readonly applied: number;
   readonly committed: number;
   readonly isLearner: boolean;
+  readonly diskHangs?: boolean | undefined;
 }
 
 export interface CallLimits {

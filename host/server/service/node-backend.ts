@@ -71,8 +71,8 @@ export class NodeBackend implements StoreBackend {
 
   progress(): BackendProgress {
     const { node } = this.#options;
-    const { applied, commit, id, leader } = node.status;
-    return { applied, committed: commit, leader, isLearner: isLearner(node, id) };
+    const { applied, commit, diskHangs, id, leader } = node.status;
+    return { applied, committed: commit, leader, isLearner: isLearner(node, id), diskHangs };
   }
 
   checkMember(needsState: boolean): string | undefined {

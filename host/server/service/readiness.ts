@@ -7,7 +7,7 @@ import { sleep } from "../../base/runtime.js";
 import { StoreError } from "../../kv/errors.js";
 import { CorruptError } from "../../node/errors.js";
 import type { ServerRuntime } from "../environment/runtime.js";
-import type { StoreBackend } from "./backend.js";
+import type { BackendProgress, StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
 
 /** How long a request waits for this node to catch up, or for a new cluster to agree on its version, in ms. */
@@ -19,6 +19,11 @@ const CUT_OFF_MS = 3000;
 /** The apply loop is stalled when committed entries wait, and none is completed for so many checks. */
 const STALL_CHECKS = 5;
 const STALL_CHECK_MS = 1000;
+
+/** Whether new changes reach a node's state. A follower whose disk hangs still hears its leader, but applies nothing. */
+export function hearsOfChanges({ diskHangs, leader }: Pick<BackendProgress, "diskHangs" | "leader">): boolean {
+  return leader !== 0 && diskHangs !== true;
+}
 
 export class Readiness {
   readonly #backend: StoreBackend;

@@ -37,4 +37,5 @@ export interface StoreStatus {
   readonly appliedIndex: number;
   readonly committedIndex: number;
   readonly isLearner: boolean;
+  readonly diskHangs?: boolean | undefined;
 }

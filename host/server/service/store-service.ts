@@ -390,10 +390,16 @@ export class StoreService {
     );
     const header = this.#header(revision);
     const lease = leases.living(id);
-    if (lease === undefined) return { id, ttl: -1, grantedTtl: 0, keys: [], header };
+    const ended = { id, ttl: -1, grantedTtl: 0, keys: [], header };
+    if (lease === undefined) return ended;
     const keys = options.keys === true ? await this.#list(leases.countKeys(id), leases.keys(id)) : [];
     // The leader's clock decides. This node's may show more: it began anew when the node loaded its state.
     const left = await this.#backend.leaseLeft(id, () => this.leaseLeft(id), this.#limits(options));
+    // A revocation may have taken the leader's timer, or some of the keys, since the lease was read.
+    if (left === undefined || options.keys === true) {
+      const later = await this.#fresh(options, () => [LOGIN]);
+      if (later.leases.living(id) === undefined) return { ...ended, header: this.#header(later.revision) };
+    }
     return { id, ttl: left ?? this.leaseLeft(id) ?? lease.ttl, grantedTtl: lease.ttl, keys, header };
   }
 
@@ -410,7 +416,7 @@ export class StoreService {
 
   status(): StoreStatus {
     const { compacted, history, revision } = this.#machine.space;
-    const { applied, committed, isLearner, leader } = this.#backend.progress();
+    const { applied, committed, diskHangs, isLearner, leader } = this.#backend.progress();
     return {
       header: this.#header(revision),
       sizeBytes: history.log.bytes,
@@ -422,6 +428,7 @@ export class StoreService {
       appliedIndex: applied,
       committedIndex: committed,
       isLearner,
+      diskHangs,
     };
   }
 

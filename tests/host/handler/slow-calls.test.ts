@@ -8,6 +8,7 @@ import { connect, type Fetch } from "../../../host/client/replica/index.js";
 import { CBOR_SEQUENCE_TYPE, CBOR_TYPE } from "../../../host/client/replica/protocol.js";
 import { callHandler, defineMachine, startReplica } from "../../../host/index.js";
 import { encodeData } from "../../../host/machine/codec.js";
+import { DiskMonitor } from "../../../host/node/monitors/disk-monitor.js";
 import { serveReplica } from "../../../host/server/index.js";
 import { VirtualClock } from "../../support/clocks.js";
 import { eventsIn, streamOf } from "./adapters.js";
@@ -81,6 +82,15 @@ it.each([
   await clock.settle(client.watch.block(queryMs)[Symbol.asyncIterator]().next());
   await clock.until(() => asked.has("b"));
   expect(Date.now() - begun).toBeCloseTo(ms, -3);
+});
+
+it("a stream leaves a member whose disk hangs", async () => {
+  const { asked, client, clock } = await serve();
+  await clock.settle(client.watch.block(1)[Symbol.asyncIterator]().next());
+  const hanging = vi.spyOn(DiskMonitor.prototype, "hangs", "get").mockReturnValue(true);
+  onTestFinished(() => hanging.mockRestore());
+  expect([...asked]).toEqual(["a"]);
+  await clock.until(() => asked.has("b"));
 });
 
 it("a query does not start if its client has left while the request waited in the socket", async () => {

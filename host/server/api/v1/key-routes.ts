@@ -15,7 +15,7 @@ import type { LocalState } from "./local-state.js";
 import { conditionalRead, entityTag, MOD_INDEX_HEADER } from "./preconditions.js";
 
 /** The methods of the state machine that the routes call directly. */
-export type ReadableMachine = Pick<KvMachine, "get" | "size" | "logTime" | "space">;
+export type ReadableMachine = Pick<KvMachine, "get" | "hasIdempotencyKey" | "size" | "logTime" | "space">;
 
 const NO_BYTES = new Uint8Array(0);
 

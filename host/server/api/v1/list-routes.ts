@@ -11,6 +11,7 @@ import type { KeyRange, RangeResult } from "../../../kv/types.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
 import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../net/http/request-target.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
+import { hearsOfChanges } from "../../service/readiness.js";
 import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
@@ -25,7 +26,7 @@ const PAGE_BYTES = 1 << 20;
 const CHECK_MS = 5000;
 /** After this many checks a stream sends its revision as a heartbeat: proxies close silent connections. */
 const CHECKS_PER_SIGN = 3;
-/** After this many checks in a row without a leader, a stream ends, so that the client asks another node. */
+/** After this many checks in a row without a leader or a working disk, a stream ends, so that the client asks another node. */
 const CHECKS_WITHOUT_LEADER = 2;
 const STREAM_HEADERS = {
   "content-type": "text/event-stream; charset=utf-8",
@@ -53,7 +54,10 @@ async function list(store: StoreService, local: LocalState, context: RequestCont
   const after = lastKeyOf(query);
   if (after !== undefined && range.end === undefined)
     throw badRequest("with key there is one key at most: leave out after");
-  const from = after === undefined ? range : { key: Buffer.concat([after, Buffer.of(0)]), end: range.end };
+  const from =
+    after === undefined || after.compare(range.key) < 0
+      ? range
+      : { key: Buffer.concat([after, Buffer.of(0)]), end: range.end };
   const consistency = choiceOf(query, "consistency", CONSISTENCIES, "linearizable");
   const withValues = choiceOf(query, "values", ["true", "false"], "true") === "true";
   const limit = numberOf(query, "limit", DEFAULT_LIMIT, MAX_LIMIT);
@@ -180,7 +184,7 @@ async function tellAll(store: StoreService, stream: WatchStream, response: HttpR
   let checks = 0;
   let missed = 0;
   const stopChecks = store.runtime.every(CHECK_MS, () => {
-    missed = store.status().leader !== 0 ? 0 : missed + 1;
+    missed = hearsOfChanges(store.status()) ? 0 : missed + 1;
     if (missed === CHECKS_WITHOUT_LEADER) stream.close();
     else if (++checks % CHECKS_PER_SIGN === 0) stream.requestProgress();
   });

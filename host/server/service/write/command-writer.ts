@@ -7,7 +7,7 @@ import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../../kv/command.js";
 import { StoreError } from "../../../kv/errors.js";
 import { guarded } from "../../../kv/guard.js";
-import type { KvResult } from "../../../kv/machine.js";
+import type { KvMachine, KvResult } from "../../../kv/machine.js";
 import { NotLeaderError } from "../../../node/errors.js";
 import { encodeEnvelope } from "../../../session/envelope.js";
 import type { Permit } from "../../auth/access-control.js";
@@ -20,9 +20,12 @@ import type { Write, WritePath } from "./write-path.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
 const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: upgrade those that lag, or ${CONDITION_HINT}`;
+/** An entry without effect. Unlike a read, it also waits for the earlier entries that are not committed yet. */
+const BARRIER = encodeCommand({ kind: "get", key: "-" });
 
 export interface CommandWriterOptions {
   readonly node: ServedNode<KvResult>;
+  readonly machine: Pick<KvMachine, "hasIdempotencyKey">;
   readonly router: LeaderRouter;
   readonly kind: ClusterKind;
   readonly writePath: WritePath;
@@ -43,7 +46,8 @@ export class CommandWriter {
       // A witness does not know the version: the leader decides.
       version: needsVersion && keepsState(node) ? 1 : 0,
       versionHint: MEMBERS_LACK_CONDITION,
-      grows: grows(command),
+      // With an idempotency key, the write may be a repeat, which needs no space. Only the leader can tell.
+      grows: grows(command) && request.idempotencyKey === undefined,
       // The router repeats a write that has an idempotency key.
       isIdempotent: false,
       permissions: () => permissionsOf(command),
@@ -82,6 +86,8 @@ export class CommandWriter {
         try {
           const permit = authorize();
           const { revision } = permit instanceof Promise ? await permit : permit;
+          const full = key !== undefined && grows(command) ? this.options.writePath.checkSpace() : undefined;
+          if (key !== undefined && full !== undefined && !(await this.#isRepeat(key))) throw full;
           const entry = key === undefined ? bytes : keyed(bytes, key, this.options.writePath.stamp());
           return node.propose(guarded(entry, revision));
         } catch (error) {
@@ -105,6 +111,13 @@ export class CommandWriter {
     const error =
       denial ?? new StoreError("ErrAuthOldRevision", "the users or their permissions have changed meanwhile");
     throw uncertain ? outcomeUnknown(`an earlier attempt was not answered, and now ${error.message}`, hint) : error;
+  }
+
+  /** Whether a write with this idempotency key was applied. Call it on the leader. */
+  async #isRepeat(key: string): Promise<boolean> {
+    const { machine, node } = this.options;
+    if (!machine.hasIdempotencyKey(key)) await node.propose(BARRIER);
+    return machine.hasIdempotencyKey(key);
   }
 
   #expect(feature: Feature): void {

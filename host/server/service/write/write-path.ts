@@ -48,6 +48,11 @@ export class WritePath {
     return this.options.stamp();
   }
 
+  /** Why the store may not grow; undefined if it may. */
+  checkSpace(): StoreError | undefined {
+    return this.options.checkSpace(0);
+  }
+
   /**
    * Checks the quota for a write. Call it again if the write has waited for others.
    * @param copiedBytes of the values that its puts keep

@@ -1,10 +1,12 @@
 /**
- * The leader guard ends waiting calls (watches, locks, elections) when this node has had no leader for a while. Their clients then
- * continue at another node, which may be with the majority. A call that requires a leader ends sooner, and is told the reason.
+ * The leader guard ends waiting calls (watches, locks, elections) when this node has had no leader for a while, or its
+ * disk hangs. Their clients then continue at another node, which may be with the majority.
+ * A call that requires a leader ends sooner, and is told the reason.
  */
 
 import type { Call } from "../../../net/grpc/call.js";
 import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import { hearsOfChanges } from "../../../service/readiness.js";
 import type { StoreService } from "../../../service/store-service.js";
 import { ELSEWHERE, NO_LEADER } from "../errors.js";
 
@@ -81,7 +83,7 @@ export class LeaderGuard {
   }
 
   #look(): void {
-    this.#missed = this.#hasLeader() ? 0 : this.#missed + 1;
+    this.#missed = hearsOfChanges(this.#store.status()) ? 0 : this.#missed + 1;
     if (this.#missed < LOOKS) return;
     for (const call of this.#calls) {
       if (call.requiresLeader) call.end(NO_LEADER);

@@ -36,8 +36,12 @@ test.each([
   expect(end).toHaveBeenCalledWith(expect.objectContaining({ message }));
 });
 
-test.each(["/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"])("%s ends like a watch", async (path) => {
-  const guard = new LeaderGuard({ status: () => ({ leader: 0 }), runtime: SYSTEM_RUNTIME } as unknown as StoreService);
+test.each([
+  ["/v3lockpb.Lock/Lock", { leader: 0 }],
+  ["/v3electionpb.Election/Campaign", { leader: 0 }],
+  ["/v3lockpb.Lock/Lock", { leader: 2, diskHangs: true }],
+])("%s ends like a watch at a node with %j", async (path, status) => {
+  const guard = new LeaderGuard({ status: () => status, runtime: SYSTEM_RUNTIME } as unknown as StoreService);
   const method = guard.guard({ path, kind: "unary", run: () => new Promise(() => undefined) } as unknown as Method);
   if (method.kind !== "unary") throw new Error("it has one response");
   const end = vi.fn();
