@@ -135,6 +135,7 @@ export interface Sink {
 
 /** The writing side of a response. A response for which there is no room is broken off. */
 export abstract class Outbox {
+  stalledReaderMs = STALLED_READER_MS;
   #transfer: Transfer | undefined;
   #retained = 0;
   #charged = 0;
@@ -240,7 +241,7 @@ export abstract class Outbox {
     const makesWay = this.#stalledMs > 0 || this.#chargedMs >= TURN_MS;
     if (makesWay && this.transfer().linger(this.#charged)) this.#lasting = this.#charged;
     const isUnwanted =
-      this.#charged > this.#lasting || (this.#stalledMs > STALLED_READER_MS && this.#charged > SMALL_BYTES);
+      this.#charged > this.#lasting || (this.#stalledMs > this.stalledReaderMs && this.#charged > SMALL_BYTES);
     if (this.#stalledMs > 0 && isUnwanted) this.destroy();
     else this.#cancelTimer = checkLater(this.resources, (isNodeBusy) => this.#checkProgress(isNodeBusy));
   }

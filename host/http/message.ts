@@ -37,6 +37,8 @@ export interface HttpResponse {
   readonly headersSent: boolean;
   /** Divides the writing of a long response into time slices. */
   readonly slicer: TimeSlicer;
+  /** The ms without progress after which a large response is broken off. A writer may raise it. */
+  stalledReaderMs?: number;
   once(event: "close", listener: () => void): unknown;
   writeHead(status: number, headers?: Readonly<Record<string, string>>): void;
   /** Writes a chunk of the body. Returns false if the writer should wait for {@link drained}. */

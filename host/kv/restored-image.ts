@@ -12,6 +12,7 @@ import { FieldReader } from "../base/bytes.js";
 import { SessionMachine, SessionSnapshotError, SNAPSHOT_VERSION } from "../session/machine.js";
 import { splitImage } from "../storage/snapshot/image.js";
 import { AUTH_FORMAT, REVISION_FORMAT } from "./snapshot.js";
+import { KvSnapshotError, SnapshotReader } from "./snapshot-reader.js";
 
 /** A placeholder for the codec of results, which are never encoded or decoded here. */
 const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
@@ -67,6 +68,26 @@ export function isStoreImage(image: Iterable<Uint8Array>): boolean {
     if (storeIn(head) !== undefined) return true;
   }
   return false;
+}
+
+/** Whether an image holds the store up to its last byte. The check keeps no keys, so it needs little memory. */
+export function isWholeStoreImage(image: Iterable<Uint8Array>): boolean {
+  const inner = { apply: () => undefined, snapshot: () => [], restore() {}, restoring: () => new SnapshotReader() };
+  const sink = new SessionMachine(inner, NO_RESULTS).restoring();
+  let isFirst = true;
+  try {
+    for (const piece of image) {
+      const state = isFirst ? splitImage(piece)?.machine : piece;
+      if (state === undefined) return false;
+      sink.write(state);
+      isFirst = false;
+    }
+    sink.end();
+    return true;
+  } catch (error) {
+    if (error instanceof KvSnapshotError || error instanceof SessionSnapshotError) return false;
+    throw error;
+  }
 }
 
 function* joined(head: Uint8Array, rest: Iterator<Uint8Array>): Generator<Uint8Array> {

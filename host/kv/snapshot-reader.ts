@@ -21,7 +21,7 @@ const encoder = new TextEncoder();
 type Part = "head" | "key" | "lease" | "record" | "end";
 
 export class SnapshotReader implements SnapshotSink {
-  readonly #adopt: (space: KeySpace) => void;
+  readonly #adopt: ((space: KeySpace) => void) | undefined;
   readonly #space: KeySpace;
   #next: Part = "head";
   /** The buffer, which begins with the unread bytes of an incomplete part. */
@@ -32,8 +32,8 @@ export class SnapshotReader implements SnapshotSink {
   #keys = 0;
   #revision = 0;
 
-  /** @param adopt receives the state when it is complete */
-  constructor(adopt: (space: KeySpace) => void, allocator?: Allocator) {
+  /** @param adopt receives the state when it is complete. Without it, the reader only checks, and keeps no keys */
+  constructor(adopt?: (space: KeySpace) => void, allocator?: Allocator) {
     this.#adopt = adopt;
     this.#space = new KeySpace(allocator);
   }
@@ -48,7 +48,7 @@ export class SnapshotReader implements SnapshotSink {
   end(): void {
     const left = this.#read(this.#buffer.subarray(0, this.#buffered), true);
     if (left > 0) throw damaged(`${left} bytes follow the end`);
-    this.#adopt(this.#space);
+    this.#adopt?.(this.#space);
   }
 
   /**
@@ -132,6 +132,7 @@ export class SnapshotReader implements SnapshotSink {
   }
 
   #restore(reader: ByteReader, change: Parameters<KeyHistory["restore"]>[0]): void {
+    if (this.#adopt === undefined) return;
     if (!this.#space.history.restore(change)) reader.fail(`key number ${this.#keys} is not above the one before it`);
     this.#keys++;
   }
@@ -139,7 +140,7 @@ export class SnapshotReader implements SnapshotSink {
   #lease(reader: ByteReader): Part {
     const lease = { id: reader.i64(), ttl: reader.u64(), renewal: reader.u64() };
     if (reader.fault !== undefined) return "end";
-    this.#space.leases.restore(lease);
+    if (this.#adopt !== undefined) this.#space.leases.restore(lease);
     return --this.#left > 0 ? "lease" : "record";
   }
 
@@ -158,6 +159,7 @@ export class SnapshotReader implements SnapshotSink {
     const created = tag === Tag.KEPT ? this.#change(reader, reader.u64()) : 0;
     const version = tag === Tag.KEPT ? reader.u64() : 0;
     if (reader.fault !== undefined) return "end";
+    if (this.#adopt === undefined) return "record";
     if (tag === Tag.KEPT) {
       this.#restore(reader, { key, value, index, lease, revision, created, version });
       this.#space.leases.attach(lease, key);

@@ -19,9 +19,8 @@ import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { FileWriter } from "../storage/snapshot/writer.js";
 import type { EntryPosition } from "../traits/machine.js";
 import { DamageError, StorageError } from "../traits/storage.js";
-import { type BackupOwner, decodeLabel } from "./backup-label.js";
+import { type BackupOwner, decodeLabel, SQLITE_MAGIC } from "./backup-label.js";
 
-const SQLITE_MAGIC = "SQLite format 3\0";
 const IMPORT_HINT =
   "To import it into a new cluster of replicas, copy it to machine/state.db in one member's empty data directory, " +
   "and start that member first, without restore";
@@ -39,12 +38,16 @@ export function partialNameOf(file: string): string {
   return `${file}.${randomBytes(4).toString("hex")}.part`;
 }
 
-/** Writes a backup to a new file. On a failure, it throws a StorageError, and leaves nothing behind. */
+/**
+ * Writes a backup to a new file. On a failure, it throws a StorageError, and leaves nothing behind.
+ * @param verify may refuse the partial file by throwing, before that gets its final name
+ */
 export async function writeBackup(
   file: string,
   position: EntryPosition,
   pieces: AsyncIterable<Uint8Array>,
   partial = partialNameOf(file),
+  verify?: () => void,
 ): Promise<SnapshotInfo> {
   const expectNew = () => {
     const problem = checkBackupName(file);
@@ -57,7 +60,10 @@ export async function writeBackup(
     names,
     position,
     () => undefined,
-    expectNew,
+    () => {
+      verify?.();
+      expectNew();
+    },
   );
   try {
     for await (const piece of pieces) await writer.write(piece);

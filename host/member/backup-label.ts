@@ -13,6 +13,8 @@ import { StorageError } from "../traits/storage.js";
 
 const MAGIC = 0x4b42524d;
 const FORMAT = 1;
+/** The first bytes of a SQLite database. */
+export const SQLITE_MAGIC = "SQLite format 3\0";
 
 export interface BackupOwner {
   /** The machine's full name. */
@@ -44,8 +46,15 @@ export function decodeLabel(start: Uint8Array, file: string): BackupLabel | unde
   const reader = new FieldReader(start);
   if (reader.u32() !== MAGIC) return undefined;
   const format = reader.u8();
+  if (reader.isShort) throw incompleteBackup(file);
   if (format !== FORMAT) throw new StorageError(`${file} is a backup of format ${format}: upgrade metalraft`, file);
   const isDurable = reader.u8() === 1;
   const machine = new TextDecoder().decode(reader.part());
   return { machine, isDurable, bytes: start.length - reader.left };
+}
+
+/** The error for a backup whose checksums are correct, but cover only a part of a state. */
+export function incompleteBackup(file: string): StorageError {
+  const cause = "its download was probably cut short, so use another backup";
+  return new StorageError(`${file} does not hold a whole state: ${cause}`, file);
 }

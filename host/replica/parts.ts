@@ -52,7 +52,7 @@ export interface ReplicaData {
   release?(): void;
 }
 
-export type BackupContents = Pick<SnapshotFile, "check" | "close" | "info" | "name" | "pieces">;
+export type BackupContents = Pick<SnapshotFile, "close" | "info" | "name" | "pieces">;
 
 export type BackupWriter = (
   file: string,

@@ -6,13 +6,14 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { errorSchema } from "../../client/admin-body.js";
 import { refusedWith, requestTo, timeoutHeaders, whyUnanswered } from "../../client/admin-client.js";
-import { checkBackupName, partialNameOf, writeBackup } from "../../member/backup-file.js";
-import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
+import { checkBackupName, openAnyBackup, partialNameOf, writeBackup } from "../../member/backup-file.js";
+import { BACKUP_PATH, BYTES_HEADER, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { StorageError } from "../../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { removeAtEnd, removeTemporary } from "../process/temporary-directory.js";
+import { checkBackup } from "./backup-check.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 
 const EXAMPLES = `
@@ -91,14 +92,33 @@ async function tryNodes(file: string, flags: AdminFlags, leaderMs: number, repor
 
 /** Downloads a backup. The file has another name until it is complete and durable. */
 async function download(response: IncomingMessage, file: string): Promise<SnapshotInfo> {
-  const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
+  const { [BYTES_HEADER]: bytes, [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
   const partial = partialNameOf(file);
   removeAtEnd(partial);
   try {
-    return await writeBackup(file, { index: Number(index), term: Number(term) }, response, partial);
+    const verify = () => expectWhole(partial, bytes === undefined ? undefined : Number(bytes));
+    return await writeBackup(file, { index: Number(index), term: Number(term) }, response, partial, verify);
   } finally {
     removeTemporary(partial);
+  }
+}
+
+/**
+ * Checks a download, because a proxy may end a broken response as if it were complete.
+ * @param announced its length, if the node has named one
+ */
+function expectWhole(partial: string, announced: number | undefined): void {
+  const backup = openAnyBackup(partial);
+  const cut = new Error(`the download ended after ${backup.info.bytes} bytes, which are not a whole state`);
+  try {
+    if (announced === undefined) checkBackup(backup);
+    else if (announced !== backup.info.bytes) throw cut;
+  } catch (error) {
+    // Unless this computer's disk has failed, another node may do better.
+    throw error instanceof StorageError && error.cause !== undefined ? error : cut;
+  } finally {
+    backup.close();
   }
 }
 

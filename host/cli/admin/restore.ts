@@ -18,6 +18,7 @@ import { holderOf } from "../certs/certs-directory.js";
 import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { checkBackup } from "./backup-check.js";
 
 const EXAMPLES = `
 Example:
@@ -111,9 +112,9 @@ function openWhole(file: string): SnapshotFile {
   let backup: SnapshotFile | undefined;
   try {
     backup = openBackup(file, undefined);
-    backup.check();
     if (!isStoreImage(backup.pieces()))
-      throw new StorageError(`${file} holds another state machine than the key-value store`);
+      throw new StorageError(`${file} holds another state machine than the key-value store, or is cut short`);
+    checkBackup(backup);
     return backup;
   } catch (error) {
     backup?.close();

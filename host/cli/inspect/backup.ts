@@ -6,6 +6,7 @@ import { openAnyBackup } from "../../member/backup-file.js";
 import { decodeLabel } from "../../member/backup-label.js";
 import { readHead } from "../../replica/operations/restore.js";
 import type { SnapshotFile } from "../../storage/snapshot/file.js";
+import { checkBackup } from "../admin/backup-check.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 
@@ -16,9 +17,8 @@ import { say, sayJson, UsageError } from "../process/output.js";
 export async function inspectBackup(file: string, asJson: boolean, flag: string | undefined): Promise<void> {
   const backup = openAnyBackup(file);
   try {
-    const { hint, ...owner } = await ownerOf(backup);
+    const { hint, ...owner } = await examine(backup);
     if (flag !== undefined) throw new UsageError(`--${flag} needs a data directory, and ${file} is a backup. ${hint}`);
-    backup.check();
     const facts = { ...owner, ...backup.info, checksums: "correct" };
     if (asJson) return sayJson(facts);
     const rows = Object.entries(facts).map(([name, value]) => [name, escapeControls(String(value))]);
@@ -28,12 +28,18 @@ export async function inspectBackup(file: string, asJson: boolean, flag: string 
   }
 }
 
-async function ownerOf(backup: SnapshotFile) {
+/** Checks a backup, and says whose state it holds. */
+async function examine(backup: SnapshotFile) {
   const { name } = backup;
   const label = decodeLabel(backup.pieces().next().value ?? new Uint8Array(0), name);
+  if (label === undefined && !isStoreImage(backup.pieces())) {
+    const otherwise = "If metalraft backup wrote it, it is cut short";
+    throw new UsageError(
+      `${name} is a member's snapshot, and not a backup: inspect its data directory instead. ${otherwise}`,
+    );
+  }
+  checkBackup(backup);
   if (label === undefined) {
-    if (!isStoreImage(backup.pieces()))
-      throw new UsageError(`${name} is a member's snapshot, and not a backup: inspect its data directory instead`);
     const hint = `To read its keys, start a new cluster from it with metalraft restore ${shellWord(name)}`;
     return { kind: "backup of a key-value server", hint };
   }

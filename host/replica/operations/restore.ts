@@ -22,6 +22,7 @@ import type { BackupContents, ReplicaParts } from "../parts.js";
 import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 import type { SavedVersions } from "../state/versions.js";
+import { checkReplicaBackup } from "./backup-check.js";
 
 /** The fields of a snapshot's head (state/interpreter.ts) that a restore changes, or `inspect` shows. */
 interface Head {
@@ -44,7 +45,7 @@ export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promi
   if (record.hasRun || (await lastIndexOf(parts)) > (restoredIndex ?? 0)) return skipRestore(parts, restore);
   const backup = restore();
   try {
-    backup.check();
+    checkReplicaBackup(backup);
     await write(parts, backup, machine);
   } finally {
     backup.close();

@@ -13,6 +13,7 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { openWatchdog } from "../faulty-code/watchdog.js";
+import { checkReplicaBackup } from "../operations/backup-check.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
 import { prepareBundle } from "./kept-bundles.js";
@@ -91,7 +92,7 @@ function prepareRestore(file: string, machine: Machine, directory: string | unde
   if (directory === undefined || kindsIn(directory, new NodeFileSystem()).length > 0) return open;
   const backup = open();
   try {
-    backup.check();
+    checkReplicaBackup(backup);
   } finally {
     backup.close();
   }

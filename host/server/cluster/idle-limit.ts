@@ -6,10 +6,15 @@ import { ClusterError } from "./cluster-error.js";
 /** A client that takes longer than this for one piece of a backup counts as gone. */
 const MAX_IDLE_MINUTES = 5;
 const MINUTE_MS = 60_000;
+export const MAX_IDLE_MS = MAX_IDLE_MINUTES * MINUTE_MS;
+/** Longer pieces are divided, so that progress within a large value counts. */
+const MAX_PIECE_BYTES = 128 << 10;
 
 /** An iterator with an idle timeout. It closes its source then, so that the store need not keep its history. */
 export class IdleLimit implements IterableIterator<Uint8Array, undefined> {
   #pieces: Iterator<Uint8Array> | undefined;
+  /** The unread part of a divided piece. */
+  #rest: Uint8Array | undefined;
   #idleMinutes = 0;
   readonly #stopChecks: () => void;
 
@@ -30,14 +35,17 @@ export class IdleLimit implements IterableIterator<Uint8Array, undefined> {
       throw new ClusterError("too slow", `nothing was read for ${MAX_IDLE_MINUTES} minutes: begin again`);
     }
     this.#idleMinutes = 0;
-    const result = this.#pieces?.next();
-    return result === undefined || result.done === true ? this.return() : result;
+    const piece: Uint8Array | undefined = this.#rest ?? this.#pieces?.next().value;
+    if (piece === undefined) return this.return();
+    this.#rest = piece.length > MAX_PIECE_BYTES ? piece.subarray(MAX_PIECE_BYTES) : undefined;
+    return { done: false, value: piece.subarray(0, MAX_PIECE_BYTES) };
   }
 
   return(): IteratorReturnResult<undefined> {
     this.#stopChecks();
     this.#pieces?.return?.();
     this.#pieces = undefined;
+    this.#rest = undefined;
     return { done: true, value: undefined };
   }
 }

@@ -11,6 +11,7 @@ import type { BackupSink } from "../../replica/operations/operations.js";
 import type { MemberView } from "../../replica/operations/remote-admin.js";
 import { clusterOf } from "../../replica/parts.js";
 import type { RunningReplica } from "../../replica/replica.js";
+import { fileBytes } from "../../storage/snapshot/format.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { adminRoutes, readJson } from "../api/v1/admin-routes.js";
 import { BACKUP_PATH, sendBackup } from "../api/v1/backup-routes.js";
@@ -132,7 +133,9 @@ async function backup({ operations }: RunningReplica, context: RequestContext): 
   // `metalraft backup` makes the file itself. It names a time limit, or at least no user agent, unlike curl and fetch.
   const wantsFile = context.header(TIMEOUT_HEADER) === undefined && context.header("user-agent") !== undefined;
   const send: BackupSink<BufferedResponse> = (info, pieces) =>
-    sendBackup(context, info, wantsFile ? backupFilePieces(info, pieces) : pieces);
+    wantsFile
+      ? sendBackup(context, { ...info, bytes: fileBytes(info.bytes) }, backupFilePieces(info, pieces))
+      : sendBackup(context, info, pieces);
   try {
     return await refusing(() => operations.backup(send, { timeout }));
   } catch (error) {

@@ -170,7 +170,6 @@ export function takeBackup({ up }: LedgerHost): Promise<BackupContents> | undefi
       *pieces() {
         yield contents;
       },
-      check: () => undefined,
       close: () => undefined,
     };
   });

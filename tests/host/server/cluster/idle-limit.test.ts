@@ -43,6 +43,17 @@ test("a slow client gets all pieces, and one that stops for five minutes no more
   expect(() => image.next()).toThrow("nothing was read for 5 minutes: begin again");
 });
 
+test("a client that reads 1 KB a second gets a large value", () => {
+  vi.useFakeTimers();
+  const value = Buffer.alloc(1_500_000, "value");
+  const got: Uint8Array[] = [];
+  for (const piece of new IdleLimit([value])) {
+    got.push(piece);
+    vi.advanceTimersByTime(piece.length);
+  }
+  expect(Buffer.concat(got).equals(value)).toBe(true);
+});
+
 test("a client that leaves ends the reading", () => {
   const { image, state } = pieces();
   for (const _ of image) break;

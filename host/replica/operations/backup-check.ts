@@ -1,0 +1,79 @@
+/**
+ * The check that a replica's backup holds a whole state. Checksums cannot show that, because `metalraft backup` computes
+ * them from the bytes that have arrived. A frame is a u32 length and that many bytes:
+ *
+ *   label | configuration | frame of the head | frames of the keys, if any, up to an empty one | state
+ *
+ * A plain state consists of frames, and a SQLite database names its length. Two cuts do not show: one exactly between
+ * two frames of a plain state, and one in the snapshot of another durable store.
+ */
+
+import { FieldReader } from "../../base/bytes.js";
+import { decodeData } from "../../machine/codec.js";
+import { decodeLabel, incompleteBackup, SQLITE_MAGIC } from "../../member/backup-label.js";
+import { splitImage } from "../../storage/snapshot/image.js";
+import type { BackupContents } from "../parts.js";
+
+/** The offsets of the big-endian fields in the header of a SQLite database. */
+const SqliteHeader = { pageBytes: 16, pages: 28, size: 100 } as const;
+
+/** Reads a replica's backup to its end. Throws a StorageError if it is damaged or incomplete. */
+export function checkReplicaBackup(backup: BackupContents): void {
+  const start: Uint8Array = backup.pieces().next().value ?? new Uint8Array(0);
+  const label = decodeLabel(start, backup.name);
+  const image = label && splitImage(start.subarray(label.bytes));
+  if (label === undefined || image === undefined) throw incompleteBackup(backup.name);
+  const cursor = new Cursor(backup);
+  cursor.skip(label.bytes + image.configuration.length);
+  const head = decodeData(cursor.read(cursor.u32())) as { readonly deduplication?: boolean };
+  if (head.deduplication) for (let length = cursor.u32(); length > 0; length = cursor.u32()) cursor.skip(length);
+  const stateBytes = cursor.left;
+  if (stateBytes === 0) throw incompleteBackup(backup.name);
+  if (!label.isDurable) while (cursor.left > 0) cursor.skip(cursor.u32());
+  else if (stateBytes < databaseBytes(cursor.read(Math.min(stateBytes, SqliteHeader.size))))
+    throw incompleteBackup(backup.name);
+  cursor.skip(cursor.left);
+}
+
+/** The minimum length of a SQLite database that begins with these bytes; 0 if they begin something else. */
+function databaseBytes(start: Uint8Array): number {
+  if (!SQLITE_MAGIC.startsWith(String.fromCharCode(...start.subarray(0, SQLITE_MAGIC.length)))) return 0;
+  if (start.length < SqliteHeader.size) return SqliteHeader.size;
+  const header = new DataView(start.buffer, start.byteOffset);
+  const pageBytes = header.getUint16(SqliteHeader.pageBytes);
+  return (pageBytes === 1 ? 65_536 : pageBytes) * header.getUint32(SqliteHeader.pages);
+}
+
+/** A position in a backup's contents. Moving it verifies the checksums, and throws beyond the end. */
+class Cursor {
+  left: number;
+  readonly #pieces: Iterator<Uint8Array>;
+  #piece: Uint8Array = new Uint8Array(0);
+
+  constructor(private readonly backup: BackupContents) {
+    this.left = backup.info.bytes;
+    this.#pieces = backup.pieces();
+  }
+
+  u32(): number {
+    return new FieldReader(this.read(4)).u32();
+  }
+
+  read(length: number): Uint8Array {
+    const bytes = new Uint8Array(Math.min(length, this.left));
+    this.skip(length, bytes);
+    return bytes;
+  }
+
+  skip(length: number, copy?: Uint8Array): void {
+    if (length > this.left) throw incompleteBackup(this.backup.name);
+    this.left -= length;
+    for (let done = 0; done < length; ) {
+      if (this.#piece.length === 0) this.#piece = this.#pieces.next().value;
+      const part = this.#piece.subarray(0, length - done);
+      copy?.set(part, done);
+      this.#piece = this.#piece.subarray(part.length);
+      done += part.length;
+    }
+  }
+}
