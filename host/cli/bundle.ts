@@ -110,6 +110,11 @@ async function buildAndCheck(entry: string, flags: Flags) {
     let report = await check(build, entry, flags, "watched");
     // `structuredClone(process.env)` throws for the proxy that watches the environment.
     if (failureOf(report)?.includes("could not be cloned")) report = await check(build, entry, flags, "plain");
+    // Unset variables do not excuse an error that stays the same once they are set.
+    if ("unproven" in report && report.unproven !== undefined) {
+      const again = await check(build, entry, flags, "watched", report.unproven.variables);
+      if (failureOf(again) === report.unproven.failure) report = again;
+    }
     return { build, report, movedOutside: "failure" in report ? [] : moved };
   };
   const first = await attempt([]);
@@ -130,6 +135,7 @@ async function check(
   entry: string,
   { initial, out }: Flags,
   environment: CheckRequest["environment"],
+  variablesToSet: readonly string[] = [],
 ): Promise<CheckReport> {
   const temporary = makeTemporaryDirectory("bundle");
   // Such a bundle can only run within the project, and its warning says so.
@@ -143,9 +149,11 @@ async function check(
   };
   removeAtEnd(request.bundle);
   exportBundle(request.bundle, bundle);
+  const dummies = variablesToSet.map((name) => [name, /PATH|FILE|DIR/i.test(name) ? join(temporary, name) : "1"]);
   // Standard output is for results, so the machine's own output goes to standard error.
   const child = spawn(process.execPath, [...process.execArgv, CHECK, JSON.stringify(request)], {
     stdio: ["ignore", 2, 2],
+    env: { ...process.env, ...Object.fromEntries(dummies) },
     timeout: MAX_CHECK_MINUTES * 60_000,
     killSignal: "SIGKILL",
   });

@@ -31,7 +31,14 @@ export interface CheckRequest {
 
 /** The result of checking a bundle. `openFailure` is why the database did not open here; on a member, it may. */
 export type CheckReport =
-  | { readonly name: string; readonly version: number; readonly isWasm: boolean; readonly openFailure?: string }
+  | {
+      readonly name: string;
+      readonly version: number;
+      readonly isWasm: boolean;
+      readonly openFailure?: string;
+      /** Set if only unset variables excuse `openFailure`, and the error does not point to any of them. */
+      readonly unproven?: { readonly variables: readonly string[]; readonly failure: string };
+    }
   | { readonly failure: string; readonly code?: string | undefined; readonly step?: Step | undefined };
 
 type Step = "opening the database" | "initial()";
@@ -91,6 +98,11 @@ function missingVariables(error: unknown): string[] {
   return [...new Set([...unsetReads, ...ofCopy])].filter((name) => words.has(name) && !environment[name]);
 }
 
+/** Whether an error has a variable's name or its last word, as "the key is too short" has for DB_KEY. */
+function pointsTo(failure: string, variable: string): boolean {
+  return new RegExp(`\\b(${variable}|${variable.split("_").at(-1)})\\b`, "i").test(failure);
+}
+
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */
 function settled(workers: readonly Promise<unknown>[]): Promise<unknown> {
   return new Promise((resolve) => {
@@ -127,7 +139,12 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
     if (missing?.length === 0) fail(error, "opening the database");
     afterOpening();
     const reason = describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ");
-    return { ...passed, openFailure: missing === undefined ? reason : `${reason}; unset: ${missing.join(", ")}` };
+    if (missing === undefined) return { ...passed, openFailure: reason };
+    const failure = describeError(error);
+    const excused = { ...passed, openFailure: `${reason}; unset: ${missing.join(", ")}` };
+    return missing.some((name) => pointsTo(failure, name))
+      ? excused
+      : { ...excused, unproven: { variables: missing, failure } };
   }
 }
 

@@ -221,6 +221,8 @@ it.each([
   ['if (!structuredClone(process.env).DB_KEY) throw new Error("set DB_KEY")', 0, "unset: DB_KEY)"],
   ['process.env.DB_KEY = "a"; if (process.env.DB_KEY) throw new Error("DB_KEY is short")', 1, "fails: DB_KEY is"],
   ["process.env.DB_KEY ?? Math.rnd()", 1, "fails: Math.rnd is not a function"],
+  ['if (process.env.DB_KEY?.length !== 64) throw new Error("bad key")', 0, "(bad key; unset: DB_KEY)"],
+  ['if (!process.env.DB_KEY) Buffer.alloc(1); Buffer.alloc("5")', 1, 'fails: The "size" argument'],
   ["process.exit(7)", 0, "opened here (the process ends"],
   ["new Databse()", 1, "opening the database fails: Databse is not defined"],
   [`throw new Error('near "PRAGM": syntax error')`, 1, "opening the database fails: near"],
