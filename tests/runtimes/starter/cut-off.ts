@@ -55,6 +55,7 @@ export async function visitWhileCutOff(site: Site, login?: Login): Promise<void>
 
   const query = async () => (await site.call(id, "queries/overview", "")).text;
   await expect.poll(query, { timeout: TIMEOUT }).toContain("this member is not ready");
+  expect((await site.call(id, "queries/overview?consistency=local", "")).text).not.toContain("not ready");
   await enter(latecomer, () => aimAtUnready(latecomer, site.url));
   await aimAtUnready(visitor, site.url);
   await booking(visitor).getByRole("button", { name: "Cancel" }).click();

@@ -48,9 +48,10 @@ app.use((request, response, next) => {
   next();
 });
 // After this response, nginx or the page tries another member. Put your own routes that use the replica below /api.
+// Local queries need no majority, so they pass. Live queries share one stream, which is refused as a whole.
 const unready = watchReadiness(replica);
-app.use("/api", (_request, response, next) => {
-  if (!unready().aborted) return next();
+app.use("/api", (request, response, next) => {
+  if (!unready().aborted || request.query.consistency === "local") return next();
   response.status(503).json({ error: "not applied", message: "this member is not ready", definite: true });
 });
 app.use("/api", handler.node);
