@@ -32,14 +32,14 @@ export const DEFINITION = Symbol.for("metalraft.definition");
 export class StoreReopenedError extends Error {
   override readonly name = "StoreReopenedError";
   constructor() {
-    super("the store was reopened with the code of another bundle");
+    super("the store was reopened for a migration, or with the code of another bundle");
   }
 }
 
 /** The further functions of a store that keeps commands, queries and digests apart. */
 export interface Isolation<Store> {
   /** Sets the kind of the next transaction. */
-  announce(store: Store, kind: TransactionKind): void;
+  announce(store: Store, kind: TransactionKind, owner: StoreOwner<Store>): void;
   batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
   undoCommand(store: Store): void;
   read(store: Store, query: () => unknown): Promise<unknown>;
@@ -50,6 +50,13 @@ export interface Isolation<Store> {
   release(store: Store): string;
   /** Calls `use` with an empty scratch directory inside `parent`. Both are undefined for a replica in memory. */
   withScratch(parent: string | undefined, use: (directory: string | undefined) => Promise<void>): Promise<void>;
+}
+
+/** Lets a migration replace the store, as one that runs on a copy does. */
+export interface StoreOwner<Store> {
+  /** Ends the snapshots and digests that are being read. */
+  abandonReads(): Promise<void>;
+  use(store: Store): void;
 }
 
 /** A view of the store as of one moment, while commands continue. */
@@ -71,6 +78,12 @@ export function storeOf<Store>(
 ): StateStore<Store> {
   let definition = first;
   const reads = new OpenReads();
+  const owner: StoreOwner<Store> = {
+    abandonReads: () => reads.abandon(),
+    use(state) {
+      store.state = state;
+    },
+  };
   const durability: Durability = {
     appliedIndex: async () => {
       const index = await definition.appliedIndex(store.state);
@@ -78,7 +91,7 @@ export function storeOf<Store>(
       return index;
     },
     transaction: (index, apply, kind = "command") => {
-      definition[ISOLATION]?.announce(store.state, kind);
+      definition[ISOLATION]?.announce(store.state, kind, owner);
       return definition.transaction(store.state, index, apply);
     },
     isFatal: (error) => {

@@ -20,8 +20,9 @@ import {
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { digestTables } from "./sqlite/digest.js";
 import type { Executable, Queryable } from "./sqlite/driver.js";
+import { isAboutKeys } from "./sqlite/schema/foreign-keys.js";
 import { expectMigrations, needsSteps, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
-import { isAboutKeys } from "./sqlite/schema/scripts.js";
+import { runningScripts } from "./sqlite/schema/scripts.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -101,7 +102,12 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
   };
   Object.assign(machine, { [DEFINITION]: definition });
   if (definition.migrate === undefined) return machine;
-  return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
+  const migrate = (store: Store, from: number) => {
+    const isDue =
+      migrations !== undefined || runningScripts.get(store as object)?.admitsFunction(base.version) !== false;
+    return isDue ? after(definition.migrate?.(store, from), store) : store;
+  };
+  return { ...machine, migrate };
 }
 
 /** Turns the option `migrations` into the three fields that it replaces. */

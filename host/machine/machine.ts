@@ -184,7 +184,13 @@ export interface StoreEnvironment {
 }
 
 export interface StoreNotice {
-  readonly kind: "local-statistics" | "state-too-large" | "store-replaced" | "stray-write" | "vacuum-skipped";
+  readonly kind:
+    | "local-statistics"
+    | "migration-ambiguous"
+    | "state-too-large"
+    | "store-replaced"
+    | "stray-write"
+    | "vacuum-skipped";
   readonly message: string;
 }
 

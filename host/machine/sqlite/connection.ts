@@ -94,6 +94,10 @@ export class Connection<Database extends SqliteDatabase> {
     );
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get hasIterators(): boolean {
     return this.#iterators.length > 0;
   }

@@ -31,12 +31,18 @@ export class SavedSettings {
       this.#lastAttached ??= selectValue(this.db, "SELECT max(1, max(seq)) FROM pragma_database_list");
   }
 
+  haveChanged(): boolean {
+    return [...READS].some(([name, read]) => this.#hasChanged(name, read));
+  }
+
   restorePragmas(): void {
-    const { db } = this;
-    for (const [name, read] of READS) {
-      const value = this.#values.get(name);
-      if (value !== undefined && selectValue(db, read) !== value) db.exec(`PRAGMA ${name} = ${value}`);
-    }
+    for (const [name, read] of READS)
+      if (this.#hasChanged(name, read)) this.db.exec(`PRAGMA ${name} = ${this.#values.get(name)}`);
+  }
+
+  #hasChanged(name: string, read: string): boolean {
+    const value = this.#values.get(name);
+    return value !== undefined && selectValue(this.db, read) !== value;
   }
 
   /** Restores the pragmas, and detaches the new databases. Call this outside of a transaction. */

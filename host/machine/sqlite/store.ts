@@ -2,7 +2,7 @@
  * The store of a durable machine in one SQLite file. It works with any driver that has `exec`, `prepare` and `close`.
  *
  *   state.db            the database
- *   state.db.new        a snapshot that is being restored
+ *   state.db.new        a snapshot that is being restored, or a copy that is being migrated
  *   state.db.rebuild    marks a database that was found malformed while it ran
  *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a resync. It is never read
  *   state.db.replaced-2 a resync overwrites no such file, and takes the next free number
@@ -10,24 +10,23 @@
  */
 
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, open, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { codeOf, reasonOf } from "../../base/fs-errors.js";
-import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { syncHandle } from "../../storage/fs/sync-handle.js";
-import { IN_USE, isWindows } from "../../storage/fs/windows.js";
+import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
-import { ISOLATION, type Isolation } from "../durable-store.js";
+import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
 import { isFatal } from "./failures.js";
+import { installNew, removeDatabase, replacing, setAside, unusedName, withDirectory, writeDurably } from "./files.js";
+import { runStepwise, STEPWISE } from "./schema/stepwise.js";
+import { Target } from "./schema/target.js";
 
 export type { SqliteDatabase };
 
 export const FILE = "state.db";
-const fileSystem = new NodeFileSystem();
 
 /** The result of `sqliteStore`. Spread it into the argument of `defineDurableMachine`. */
 export type SqliteStore<Database> = Pick<
@@ -55,6 +54,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
   type Opened = { readonly file: DatabaseFile<Database>; readonly environment: DurableEnvironment };
   const opened = new WeakMap<Database, Opened>();
   const keptAside = new WeakSet<Database>();
+  const owners = new WeakMap<Database, StoreOwner<Database>>();
   let release = "";
   const fileOf = (db: Database) => (opened.get(db) as Opened).file;
   const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean): Promise<Database> => {
@@ -74,7 +74,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
   const store: SqliteStore<Database> & { [ISOLATION]: Isolation<Database> } = {
     async open(environment) {
       const path = join(environment.directory ?? (await mkdtemp(join(tmpdir(), "metalraft-sqlite-"))), FILE);
-      await rm(`${path}.new`, { force: true });
+      await removeDatabase(`${path}.new`);
       try {
         if (!existsSync(`${path}.rebuild`)) return await openFile(path, environment, !environment.isReopened);
       } catch (cause) {
@@ -89,7 +89,14 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
 
     appliedIndex: storedIndexOf,
-    transaction: (db, index, apply) => fileOf(db).transactions.run(index, apply),
+    transaction(db, index, apply) {
+      const { environment, file } = opened.get(db) as Opened;
+      const { kind } = file.transactions;
+      if (!STEPWISE.has(kind)) return file.transactions.run(index, apply);
+      const open = (path: string) => openFile(path, environment, false).then(fileOf);
+      const target = new Target(file, open, owners.get(db) as StoreOwner<Database>);
+      return runStepwise(target, { index, apply }, kind, environment.notice);
+    },
     snapshot: (db, resume) => fileOf(db).snapshot(resume),
     isFatal: (error, db) => isFatal(db, error),
 
@@ -103,11 +110,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
         if (keptAside.has(db))
           await setAside(path, environment, "is replaced by a resync", unusedName(`${path}.replaced`));
         else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
-        // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
-        else if (existsSync(`${path}-wal`)) await removeDatabase(path);
-        fileSystem.rename(`${path}.new`, path);
+        await installNew(path);
       });
-      await fileSystem.syncFolder(dirname(path));
       return openFile(path, environment, false);
     },
 
@@ -118,7 +122,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
 
     [ISOLATION]: {
-      announce(db, kind) {
+      announce(db, kind, owner) {
+        if (STEPWISE.has(kind)) owners.set(db, owner);
         fileOf(db).transactions.kind = kind;
       },
       batch: (db, apply) => fileOf(db).transactions.batch(apply),
@@ -134,59 +139,4 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
   };
   return store;
-}
-
-async function withDirectory(directory: string, use: (directory: string) => Promise<void>): Promise<void> {
-  const remove = () => rm(directory, { recursive: true, force: true });
-  await remove();
-  await mkdir(directory);
-  await use(directory).finally(remove);
-}
-
-/** Calls `replace`, and explains its failure on Windows, which neither deletes nor renames an open database. */
-async function replacing(path: string, replace: () => Promise<void>): Promise<void> {
-  try {
-    await replace();
-  } catch (cause) {
-    if (!isWindows() || !IN_USE.includes(codeOf(cause) ?? "")) throw cause;
-    const hint = "Close that program, such as a database viewer, and start this member again";
-    throw new Error(`cannot replace ${path}, because another program has it open (${reasonOf(cause)}). ${hint}`, {
-      cause,
-    });
-  }
-}
-
-function unusedName(first: string): string {
-  let name = first;
-  for (let number = 2; existsSync(name); number++) name = `${first}-${number}`;
-  return name;
-}
-
-async function setAside(
-  path: string,
-  { notice }: DurableEnvironment,
-  reason: string,
-  kept = `${path}.replaced`,
-): Promise<void> {
-  if (existsSync(path)) await removeDatabase(kept);
-  for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) fileSystem.rename(path + suffix, kept + suffix);
-  await removeDatabase(path);
-  notice?.({
-    kind: "store-replaced",
-    message: `${path} ${reason}. The former file is now ${kept}, which you can delete`,
-  });
-}
-
-async function removeDatabase(path: string): Promise<void> {
-  for (const suffix of ["", "-wal", "-shm", ".rebuild"]) await rm(path + suffix, { force: true });
-}
-
-async function writeDurably(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-  const file = await open(path, "w");
-  try {
-    for await (const piece of pieces) await file.appendFile(piece);
-    await syncHandle(file);
-  } finally {
-    await file.close();
-  }
 }

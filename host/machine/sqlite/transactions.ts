@@ -11,9 +11,9 @@
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import type { Connection } from "./connection.js";
-import { type SqliteDatabase, selectNumber, storedIndexOf, UNFINISHED } from "./driver.js";
+import { type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
 import { migrate } from "./schema/migration.js";
-import { bootstrap, runningScripts, Scripts } from "./schema/scripts.js";
+import { runningScripts, type Scripts } from "./schema/scripts.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
 
 /** A query that counts what keeps entries from sharing a transaction. With ROLLBACK, commands would run twice. */
@@ -21,7 +21,7 @@ const OBSTACLES = `SELECT (SELECT count(*) FROM pragma_database_list WHERE seq >
   FROM (SELECT sql FROM sqlite_master UNION ALL SELECT sql FROM sqlite_temp_master)
   WHERE instr(upper(sql), 'DEFERRED') OR instr(upper(sql), 'ROLLBACK') OR upper(sql) GLOB 'CREATE VIRTUAL *'`;
 
-interface Step {
+export interface Step {
   readonly index: number;
   readonly apply: () => MaybePromise<void>;
 }
@@ -58,12 +58,13 @@ export class Transactions {
       return result;
     } catch (error) {
       // The replica may go on after the entry that has failed.
-      if (this.connection.isInTransaction) this.#commit();
+      if (!this.connection.isClosed && this.connection.isInTransaction) this.#commit();
       throw error;
     } finally {
       this.#isSharing = false;
       this.#uncommitted = [];
-      this.connection.reset();
+      // A migration may have replaced the database.
+      if (!this.connection.isClosed) this.connection.reset();
     }
   }
 
@@ -72,10 +73,15 @@ export class Transactions {
     const { kind } = this;
     this.kind = "command";
     const step = { index, apply };
-    if (kind === "command") return this.#isSharing ? this.#share(step) : this.#runAlone(step, kind);
-    if (kind === "bootstrap" || kind === "trial bootstrap") return this.#bootstrap(step, kind !== "bootstrap");
-    if (kind !== "stepwise" && kind !== "rehearsal") return this.#runAlone(step, kind);
-    return this.#runScripts(step, kind === "stepwise" ? "migration" : kind, new Scripts(this.connection.raw));
+    return kind === "command" && this.#isSharing ? this.#share(step) : this.#runAlone(step, kind);
+  }
+
+  /** Runs an entry in a transaction, in which `scripts` decides how the scripts of `migrations` run. */
+  runScripts(step: Step, kind: TransactionKind, scripts: Scripts): Promise<void> {
+    const { db } = this.connection;
+    this.kind = "command";
+    runningScripts.set(db, scripts);
+    return this.#runAlone(step, kind, scripts).finally(() => runningScripts.delete(db));
   }
 
   /** Undoes the running command, so that it keeps none of its changes. */
@@ -112,18 +118,6 @@ export class Transactions {
     for (const step of this.#uncommitted) await this.#runAndCommit(step, "command");
     this.#uncommitted = [];
     await this.#runAlone(last, "command");
-  }
-
-  async #bootstrap({ apply, index }: Step, isTrial: boolean): Promise<void> {
-    const step = { index: UNFINISHED, apply };
-    await bootstrap(this.connection.raw, (kind, scripts) => this.#runScripts(step, kind, scripts), isTrial);
-    await this.#runAlone({ index, apply: () => undefined }, "command");
-  }
-
-  #runScripts(step: Step, kind: TransactionKind, scripts: Scripts): Promise<void> {
-    const { db } = this.connection;
-    runningScripts.set(db, scripts);
-    return this.#runAlone(step, kind, scripts).finally(() => runningScripts.delete(db));
   }
 
   async #runAlone(step: Step, kind: TransactionKind, scripts?: Scripts): Promise<void> {

@@ -8,8 +8,8 @@ import { hashOf } from "../../equality.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { type Executable, hasTable, type Queryable, selectRows } from "../driver.js";
 import { tokensOf } from "../sql-text.js";
-import { REBUILD_HINT } from "./foreign-keys.js";
-import { requiresKeysOff, runningScripts } from "./scripts.js";
+import { REBUILD_HINT, requiresKeysOff } from "./foreign-keys.js";
+import { runningScripts } from "./scripts.js";
 
 export const MIGRATIONS_TABLE = "metalraft_migrations";
 /** The columns of the table of migrations. With rowids, an insertion would change `last_insert_rowid()`. */
@@ -57,7 +57,7 @@ export function runMigrations(db: Executable, list: readonly Required<Migration>
         throw error;
       }
     };
-    if (at >= fromVersion) scripts ? scripts.run(at + 1, sql, exec) : exec(sql);
+    if (at >= fromVersion) scripts ? scripts.run({ number: at + 1, sql, exec }) : exec(sql);
     db.exec(`REPLACE INTO ${MIGRATIONS_TABLE} VALUES (${at + 1}, '${digest}')`);
   }
 }

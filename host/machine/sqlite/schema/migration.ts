@@ -11,7 +11,7 @@ import { SavedSettings } from "../pragmas.js";
 import { TransactionScope } from "../transaction-scope.js";
 import { hasForeignKeys } from "./foreign-keys.js";
 import { OrphanCheck, orphanError } from "./orphans.js";
-import { Scripts } from "./scripts.js";
+import type { Scripts } from "./scripts.js";
 
 /** Runs a migration or its dry run. With `scripts`, foreign keys are handled for each script by itself. */
 export async function migrate(
@@ -19,7 +19,7 @@ export async function migrate(
   index: number,
   apply: () => MaybePromise<void>,
   kind: "migration" | "rehearsal",
-  scripts = new Scripts(connection.raw),
+  scripts?: Scripts,
 ): Promise<void> {
   const { raw } = connection;
   const check = hasForeignKeys(raw) ? new OrphanCheck(raw) : undefined;
@@ -29,23 +29,23 @@ export async function migrate(
     connection.reset();
     settings.restore();
   };
-  const endsWithKeysOff = (scope: TransactionScope) =>
-    scripts.current > 0 ? scripts.needsKeysOff : needsKeysOff(scope);
+  const endsWithKeysOff = (scope: TransactionScope) => scripts?.step?.needsKeysOff ?? needsKeysOff(scope);
+  const findOrphans = () => (scripts?.check ?? check)?.findNew();
   const attempt = async (scope: TransactionScope) => {
-    scripts.begin(check);
+    scripts?.begin(check);
     // Foreign keys decide whether some statements compile.
     connection.suspendCache();
     connection.begin();
     await scope.execute(apply);
-    const orphans = scripts.check?.findNew();
+    const orphans = findOrphans();
     if (orphans === undefined) return;
-    throw orphanError(orphans, endsWithKeysOff(scope), scripts.current);
+    throw orphanError(orphans, endsWithKeysOff(scope), scripts?.step?.number ?? 0);
   };
   try {
     raw.exec("PRAGMA foreign_keys = OFF");
     const first = new TransactionScope(connection, index, kind);
     await attempt(first).catch(async (error: unknown) => {
-      if (endsWithKeysOff(first) || first.failure !== undefined || !scripts.check?.findNew()?.hasAction) throw error;
+      if (endsWithKeysOff(first) || first.failure !== undefined || !findOrphans()?.hasAction) throw error;
       rollBack();
       const second = new TransactionScope(connection, index, kind);
       await attempt(second);

@@ -19,6 +19,13 @@ export interface Orphans {
   readonly hasAction: boolean;
 }
 
+/** Orphans between two scripts. */
+export interface LeftOrphans extends Orphans {
+  readonly hasParentTable: boolean;
+  /** Runs a script. Returns whether it has removed all new orphans, and has left their parent tables' keys alone. */
+  areRemovedBy(run: () => void): boolean;
+}
+
 type KeyColumn = Record<"table" | "from" | "on_update" | "on_delete", string>;
 
 const HINT =
@@ -36,22 +43,36 @@ export function orphanError({ hasAction, parent, table }: Orphans, needsKeysOff:
 /** Remembers the rows that violate a foreign key when it is constructed, to find new ones later. */
 export class OrphanCheck {
   readonly #tables: readonly string[];
-  readonly #orphans: readonly Orphans[];
 
-  constructor(private readonly db: Queryable) {
+  constructor(
+    private readonly db: Queryable,
+    private readonly orphans: readonly Orphans[] = findAll(db),
+  ) {
     this.#tables = tablesOf(db);
-    this.#orphans = (isFreeOfOrphans(db) ? [] : this.#tables).flatMap((table) => {
-      try {
-        return orphansOf(db, table);
-      } catch (error) {
-        // The migration may be about to repair a "foreign key mismatch".
-        if (isStoreFailure(error)) throw error;
-        return [];
-      }
-    });
   }
 
-  hasTable(name: string): boolean {
+  /** A check as of now that needs no scan, because no row or key has changed since this one. */
+  withNewTables(): OrphanCheck {
+    return new OrphanCheck(this.db, this.orphans);
+  }
+
+  /** The first orphans that this check has, and an earlier one has not. */
+  findLeftSince(earlier: OrphanCheck): LeftOrphans | undefined {
+    const orphans = earlier.findNew(this);
+    const areRemovedBy = (run: () => void) => {
+      try {
+        const keys = this.#readParentKeys(earlier);
+        run();
+        return earlier.findNew() === undefined && this.#readParentKeys(earlier) === keys;
+      } catch (error) {
+        if (isStoreFailure(error)) throw error;
+        return false;
+      }
+    };
+    return orphans && { ...orphans, hasParentTable: this.#hasTable(orphans.parent), areRemovedBy };
+  }
+
+  #hasTable(name: string): boolean {
     return this.#tables.some((table) => table.toLowerCase() === name.toLowerCase());
   }
 
@@ -59,10 +80,10 @@ export class OrphanCheck {
    * The keys that the parent tables of the orphans have now. Leaves out tables that were created since `earlier`,
    * unless one may be renamed.
    */
-  readParentKeys(earlier: OrphanCheck): string {
-    const mayBeRenamed = earlier.#tables.some((table) => !this.hasTable(table));
-    const parents = new Set(this.#orphans.map(({ parent }) => parent));
-    const watched = [...parents].filter((parent) => mayBeRenamed || earlier.hasTable(parent));
+  #readParentKeys(earlier: OrphanCheck): string {
+    const mayBeRenamed = earlier.#tables.some((table) => !this.#hasTable(table));
+    const parents = new Set(this.orphans.map(({ parent }) => parent));
+    const watched = [...parents].filter((parent) => mayBeRenamed || earlier.#hasTable(parent));
     return JSON.stringify(watched.map((parent) => keysOf(this.db, parent)));
   }
 
@@ -71,7 +92,7 @@ export class OrphanCheck {
    * @param now a check that has just been constructed. It saves a search, and tolerates a "foreign key mismatch"
    */
   findNew(now?: OrphanCheck): Orphans | undefined {
-    if (now ? now.#orphans.length === 0 : isFreeOfOrphans(this.db)) return undefined;
+    if (now ? now.orphans.length === 0 : isFreeOfOrphans(this.db)) return undefined;
     const tables = tablesOf(this.db);
     const kept = new Set(tables.filter((name) => this.#tables.includes(name)).map((name) => name.toLowerCase()));
     // A table that has gone may have been renamed to any new table.
@@ -83,13 +104,25 @@ export class OrphanCheck {
       allowed.set(identity, sum);
       return sum;
     };
-    for (const orphans of this.#orphans) add(orphans, orphans.count);
+    for (const orphans of this.orphans) add(orphans, orphans.count);
     for (const table of tables) {
-      const found = now ? now.#orphans.filter((each) => each.table === table) : orphansOf(this.db, table);
+      const found = now ? now.orphans.filter((each) => each.table === table) : orphansOf(this.db, table);
       for (const orphans of found) if (add(orphans, -orphans.count) < 0) return orphans;
     }
     return undefined;
   }
+}
+
+function findAll(db: Queryable): Orphans[] {
+  return (isFreeOfOrphans(db) ? [] : tablesOf(db)).flatMap((table) => {
+    try {
+      return orphansOf(db, table);
+    } catch (error) {
+      // The migration may be about to repair a "foreign key mismatch".
+      if (isStoreFailure(error)) throw error;
+      return [];
+    }
+  });
 }
 
 /** Whether no row violates a foreign key. It is one statement, as a new database is checked after each script. */
