@@ -36,7 +36,7 @@ it.each(["", '" "', '"/data', "“/data”", "/data # the volume", "/data\rID=2"
 
 it("an older project copies the files of a deployment and of the login from the package", async () => {
   const reader = new Reader();
-  await reader.type(snippet("reference/releases", "cp -R"), snippet("login", "cp -R"));
+  await reader.type(snippet("reference/older-releases", "cp -R"), snippet("login", "cp -R"));
   const copied = ["deploy/app.service", ".dockerignore", "src/login/auth.ts", "changes.diff"];
   expect(copied.filter((path) => existsSync(join(reader.directory, path)))).toEqual(copied);
 });
@@ -96,6 +96,19 @@ it.runIf(HAS_IPV6)("as the guide installs it, nginx redirects to the public addr
   for (const host of ["www.example.org", "example.net"])
     expect(await visit(host, `https://[::1]:${https}`)).toBe("301 https://example.org/a?b");
   expect(await visit("example.org", `https://[::1]:${https}`), "no member runs").toBe("502 ");
+});
+
+it("nginx takes a long domain, serves a certificate's challenge, and redirects all else", async () => {
+  const reader = new Reader();
+  await reader.type(block("certs --node 1"), "mkdir -p www/.well-known/acme-challenge");
+  reader.write("www/.well-known/acme-challenge/token", "proof");
+  const domain = `${"a".repeat(60)}.org`;
+  const site = deployFile("nginx.conf").replaceAll("example.org", domain).replace("root /var/www/html", "root www");
+  await startProxy(reader, await reader.localized(site));
+  const visit = (path: string) =>
+    reader.type(`curl -sS --noproxy '*' --unix-socket http.sock -w '%{redirect_url}' http://${domain}/${path}`);
+  expect(await visit(".well-known/acme-challenge/token")).toBe("proof");
+  expect(await visit("a")).toContain(`https://${domain}/a`);
 });
 
 /** Starts nginx in front of a port of `serveReplica`. */

@@ -69,11 +69,13 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
 
   expectAsPrinted("npm test", await terminal.run("npm test", 1));
   edit(terminal, "have been taken");
-  expect(await terminal.run("npm test")).toContain("pass 3");
+  await terminal.run(`echo 'import { test } from "node:test"; test("another file", () => {});' > page/more.test.ts`);
+  expect(await terminal.run("npm test")).toContain("pass 4");
 
   const cluster = terminal.start("npm run cluster");
   await cluster.prints(/type here/);
   expectAsPrinted("npm run cluster", cluster.output());
+  expect(await terminal.run(/npx metalraft status[^"]*/.exec(cluster.output())?.[0] ?? "")).toContain("leader");
   await page.reload();
   await book("Ada");
   cluster.type("kill");
@@ -84,7 +86,7 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
   cluster.type("deploy");
   await cluster.prints(/restarting member 1/);
   await book("Cleo");
-  await cluster.prints(/serves version 3.*bundle \w+ is active/s);
+  await cluster.prints(/serves version 3 at \S+ once the cluster.*bundle \w+ is active/s);
   await book("Dan");
   await sees("Free seats: 12");
   await cluster.pressCtrlC();

@@ -65,6 +65,7 @@ const proxy = createServer((browser) => {
 await once(proxy.listen(settings.http), "listening");
 for (const id of IDS) start(id);
 await Promise.all(IDS.map(ready)).catch(report);
+console.log(`To see the members, run "npx metalraft status --node ${admin(1)}" in another terminal.`);
 console.log(HELP);
 for await (const line of createInterface({ input: process.stdin })) {
   if (line.trim() === "kill") await kill().catch(report);

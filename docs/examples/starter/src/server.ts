@@ -80,7 +80,8 @@ async function stop() {
 // scripts/cluster.ts stops a member by disconnecting from it, because Windows has no SIGTERM.
 for (const event of ["SIGINT", "SIGTERM", "disconnect"]) process.on(event, stop);
 if (process.connected === false) void stop();
-log(`serves version ${machine.version} at ${settings.url}`);
+const isAhead = replica.version > 0 && replica.version < machine.version;
+log(`serves version ${machine.version} at ${settings.url}${isAhead ? " once the cluster has activated it" : ""}`);
 
 await replica.stopped;
 process.off("disconnect", stop);
