@@ -5,6 +5,7 @@
 
 import { sleep } from "../base/runtime.js";
 import type { MemberInfo } from "../core/configuration.js";
+import { OtherMembersError } from "../node/owner.js";
 import type { NodeId } from "../traits/transport.js";
 import { isIdentityMismatch } from "../transport/cluster-identity.js";
 import type { ClusterContext } from "./context.js";
@@ -59,7 +60,7 @@ export class ListCheck {
       return notice({ kind: "members-ignored", message });
     }
     if (couldFound) await roster.announce(actual, idsOf(strangers));
-    throw new RangeError(message);
+    throw new OtherMembersError(message, actual);
   }
 
   /** Handles an unreachable peer. Stops this member if that is a tolerated unknown id that has founded a cluster. */

@@ -59,6 +59,17 @@ function parseIntact(text: string | undefined): Owner | undefined {
   }
 }
 
+/** The settings name other members than the data does. */
+export class OtherMembersError extends RangeError {
+  /** @param stored the members that the data expects; none for a node that joins */
+  constructor(
+    message: string,
+    readonly stored: readonly NodeId[],
+  ) {
+    super(message);
+  }
+}
+
 /**
  * Checks the given members against the initial ones.
  * @throws {RangeError} if they differ
@@ -66,8 +77,9 @@ function parseIntact(text: string | undefined): Owner | undefined {
 export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]): void {
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;
-  throw new RangeError(
-    `this node first started with ${before}, not with ${now}: give that again, and change members with addMember and removeMember. A new replica takes the option join`,
+  throw new OtherMembersError(
+    `this node first started with ${before}, not with ${now}: give that again, and change members with addMember and removeMember`,
+    first,
   );
 }
 

@@ -7,6 +7,7 @@ import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { OtherMembersError } from "../../node/owner.js";
 import { MemoryStorage } from "../../storage/memory.js";
 import { MemorySnapshotStore } from "../../storage/snapshot/memory.js";
 import { RealTimers } from "../../timer/real.js";
@@ -36,6 +37,7 @@ import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
+import { describeRefusal } from "./other-members.js";
 
 /**
  * The options of `startReplica`. Without any, a replica runs alone and keeps its log in memory.
@@ -202,6 +204,8 @@ async function assemble(
     },
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
+  }).catch((error: unknown) => {
+    throw error instanceof OtherMembersError ? new RangeError(describeRefusal(id, error.stored, options)) : error;
   });
 }
 

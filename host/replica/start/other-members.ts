@@ -1,0 +1,61 @@
+/** Says what to do when a replica's options name other members than its data directory has. The directory counts. */
+
+import { MemberRole } from "../../core/abi.js";
+import { OtherMembersError, ownerIn } from "../../node/owner.js";
+import type { NodeId } from "../../traits/transport.js";
+import { nameMembers, type ProgramContext } from "../context.js";
+import type { ReplicaParts } from "../parts.js";
+
+/**
+ * Refuses `join` for a cluster that has only ever had this member, which would go on beside the one to be joined. The
+ * last member of a larger cluster may keep its options.
+ */
+export function expectJoinable({ id, node, record }: ProgramContext, { join, storage }: ReplicaParts): void {
+  if (join === undefined || record.isDamaged || node.roles() === 0) return;
+  const { formerMembers = [], storages } = record.facts;
+  const initial = ownerIn(storage.owner)?.members ?? [];
+  const present = node.members().map((member) => member.id);
+  const known = [...initial, ...present, ...formerMembers, ...Object.keys(storages).map(Number)];
+  if (initial.length > 0 && known.every((each) => each === id))
+    throw new OtherMembersError(`member ${id} has a cluster of its own, and cannot join another`, [id]);
+}
+
+/** Describes an option that does nothing with this directory, or a missing one; undefined if the options fit. */
+export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaParts): string | undefined {
+  const { disk, join, replaces, standalone } = parts;
+  const directory = disk?.directory ?? "the data directory";
+  const members = node.members().map((member) => member.id);
+  const isVoter = (member: NodeId) => (node.roles(member) & MemberRole.VOTER) !== 0;
+  const remedy = "use a new id and an empty directory";
+  if (standalone === true && members.length > 1)
+    return `${directory} belongs to a cluster of ${nameMembers(members)}. To reach them, give members or join as before`;
+  if (join === undefined || !isVoter(id)) return undefined;
+  if (members.length === 1)
+    return `${directory} holds the last member of its cluster, so join does nothing. To join another cluster, ${remedy}`;
+  if (replaces !== undefined && isVoter(replaces))
+    return `${directory} holds a member already, so replaces does nothing. To replace member ${replaces}, ${remedy}`;
+  return undefined;
+}
+
+interface GivenOptions {
+  readonly data?: string | undefined;
+  readonly members?: Readonly<Record<NodeId, string>> | undefined;
+  readonly join?: string | { readonly address: string } | undefined;
+}
+
+/** Words a refusal in terms of the options of `startReplica`. `stored` has the members that the directory expects. */
+export function describeRefusal(id: NodeId, stored: readonly NodeId[], { data, join, members }: GivenOptions): string {
+  if (stored.length === 0) return `${data} holds a member that has begun to join a cluster. Start it with join again`;
+  if (stored.length > 1)
+    return (
+      `${data} belongs to a cluster of ${nameMembers(stored)}. Give exactly those as members. Only a new member, with ` +
+      "an empty directory, takes join"
+    );
+  const cause = `${data} holds a cluster of its own`;
+  if (join !== undefined)
+    return `${cause}. To join ${typeof join === "string" ? join : join.address}, use an empty directory`;
+  return (
+    `${cause}. To add members to it, start it with address: "${members?.[id]}" in place of members, and start each ` +
+    `new member with join: "${members?.[id]}" and an empty directory`
+  );
+}
