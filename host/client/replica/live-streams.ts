@@ -71,6 +71,8 @@ interface StreamRequest {
   readonly replaced: AbortController;
   /** The ms for which a member may be silent while it runs one of the queries. */
   readonly busyTimeout: number;
+  /** The ms for which a member may be silent before the first results. */
+  readonly firstSilence: number;
   /** Whether the request has had the time for its first results, so that it may be replaced. */
   isSettled: boolean;
   /** The silences to expect, because the member has announced slow queries, or a first result was slow. */
@@ -104,6 +106,8 @@ export class LiveStream {
   readonly #emptied = new AbortController();
   #bytes = 0;
   #request: StreamRequest | undefined;
+  /** If the request is replaced for its lag, its allowed silence. Its queries have just run, so they need no more. */
+  #silenceAfterLag: number | undefined;
   #lastQueries: readonly LiveQuery[] = [];
   /** Whether the results are too old to count as connected. */
   #isStale = false;
@@ -196,19 +200,23 @@ export class LiveStream {
   /** Sends the stream's request. Resolves when it has ended, and the next one may begin. */
   async #send(signal: AbortSignal): Promise<void> {
     const queries = [...this.#queries];
+    const busyTimeout = Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout)));
+    const hasNewQuery = queries.some(({ latest }) => latest === undefined);
     const request: StreamRequest = {
       queries,
       unanswered: new Set(this.#queries),
       served: new Set(),
       repeated: new Set(this.#lastQueries),
       replaced: new AbortController(),
-      busyTimeout: Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout))),
+      busyTimeout,
+      firstSilence: hasNewQuery ? busyTimeout : (this.#silenceAfterLag ?? busyTimeout),
       isSettled: false,
       silences: new RecentDelays(this.endpoints.runtime),
       lastEventAt: this.endpoints.runtime.now(),
       retry: undefined,
     };
     this.#lastQueries = queries;
+    this.#silenceAfterLag = undefined;
     [this.#request, this.#isOutdated] = [request, false];
     const reply = await this.attempts.send(this.#attemptRequestOf(request));
     this.#request = undefined;
@@ -241,7 +249,7 @@ export class LiveStream {
       body: isShared ? encodeData({ queries }) : input,
       signal: request.replaced.signal,
       timeout: Math.max(...request.queries.map(({ timeout }) => timeout)),
-      maxSilence: () => (request.unanswered.size > 0 ? request.busyTimeout : this.#maxSilenceOf(request)),
+      maxSilence: () => (request.unanswered.size > 0 ? request.firstSilence : this.#maxSilenceOf(request)),
       onEvents: async (chunks) => (request === this.#request ? this.#read(request, chunks) : ENDED),
     };
   }
@@ -273,7 +281,10 @@ export class LiveStream {
       if (unanswered.every(({ latest }) => latest === undefined)) this.#confirm(request, lag);
       if (isAnswer) this.#onEvent(request, query, event, payload);
       this.#pauseOrResume();
-      if (isAnswer && lag > MAX_LAG_MS && unanswered.length === 0) this.#outdate();
+      if (isAnswer && lag > MAX_LAG_MS && unanswered.length === 0) {
+        this.#silenceAfterLag = this.#maxSilenceOf(request);
+        this.#outdate();
+      }
       const canWait = (each: LiveQuery) => request.lastEventAt >= settledAt && !request.repeated.has(each);
       if (unanswered.every(canWait)) this.#settle(request);
     }

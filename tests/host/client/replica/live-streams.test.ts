@@ -102,6 +102,20 @@ it("is disconnected while a new request does not confirm the results", async () 
   expect(log).toEqual([true, 1, false, true]);
 });
 
+it("is replaced when it lags, and then leaves a dead member as quickly as before", async () => {
+  const { asked, client, last } = scriptedClient((request) => request.begin());
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  for (const sentAt of [0, 100, 200]) {
+    expect(asked()).toBe("a");
+    last().write(`: ${sentAt}\n`).event(0, sentAt);
+    await pass(3000);
+  }
+  expect([asked(), log]).toEqual(["aa", [true, 0, 100, 200]]);
+  await pass(600);
+  expect(asked()).toBe("aab");
+});
+
 it("ends only the query that has failed, and tries a busy one again", async () => {
   const { asked, client, last } = scriptedClient();
   const [healthy, refused, busy] = [1, 2, 3].map((input) => follow(client.watch.one, input).log);
