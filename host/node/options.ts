@@ -104,6 +104,11 @@ export interface ComparisonPolicy {
   trusted?(): readonly number[];
   /** Names the way in which the state is read at present. Members that differ in it are not compared with each other. */
   method?(): string;
+  /**
+   * Called with the members that differ, and with those that took part in the round if it has just ended.
+   * @internal
+   */
+  onResult?(differing: readonly number[], compared: readonly number[]): void;
 }
 
 /** A report of something that a node handles by itself, and that its operator should know. */

@@ -92,6 +92,14 @@ export class RaftNode<Result> {
     return this.#engine.running ? this.#engine.reads.read(kind) : Promise.reject(new StoppedError());
   }
 
+  /**
+   * Like `read("index")`, for a caller that only waits for the log, and so does not mind a state that differs.
+   * @internal
+   */
+  catchUp(): Promise<void> {
+    return this.#engine.running ? this.#engine.reads.read("index") : Promise.reject(new StoppedError());
+  }
+
   /** True: this is a leader with a lease, and its state machine may be read linearizably right now, before the next
    * `await`. False: use {@link read}, which waits or says why not. */
   tryRead(kind: ReadConsistency): boolean {
@@ -279,6 +287,14 @@ export class RaftNode<Result> {
    */
   async compareStates(onDigests?: (digests: ReadonlyMap<NodeId, string>) => void): Promise<boolean> {
     return (await this.#engine.repairs.comparison?.compareNow(onDigests)) ?? true;
+  }
+
+  /**
+   * Ends the alarm that states differ, where no comparison can run that would end it.
+   * @internal
+   */
+  clearAlarm(): void {
+    this.#engine.repairs.clearAlarm();
   }
 
   /**

@@ -67,7 +67,7 @@ export class ProgramGuards {
   readonly agreement: SkipAgreement;
   readonly rehearsals: Rehearsals;
   readonly failedActivations: FailedActivations;
-  readonly #replacement: StateReplacement;
+  readonly replacement: StateReplacement;
   readonly #options: GuardsOptions;
   readonly #lag: ApplyLag;
   readonly #handOver: HandOver;
@@ -89,7 +89,7 @@ export class ProgramGuards {
     this.#handOver = new HandOver(context, monitor);
     this.#platforms = platforms;
     this.monitor = monitor;
-    this.#replacement = replacement;
+    this.replacement = replacement;
     this.stuck = new StuckHandlers(context, options.stalls, options.progress);
     this.tracer = options.progress && new ReplayTracer(context, options.progress, monitor);
     this.#skips = new SkipExchange(context, options.stalls, this.tracer);
@@ -132,7 +132,7 @@ export class ProgramGuards {
 
   /** Opens all guards, as the phase "opening" begins. */
   open(): void {
-    for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
+    for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.replacement])
       part.open();
     const subscribers = [this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits];
     this.monitor.open([...subscribers, this.#handOver, this.failedActivations]);
@@ -150,7 +150,7 @@ export class ProgramGuards {
     const isOutlier = node.isCorrupt && resync.fault === undefined && !isResyncSource(this.#context);
     const reasons = {
       wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
-      copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.#replacement.fault,
+      copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.replacement.fault,
       stalled: stuck.fault,
       starting: phases.hasReached("caught up") && interpreter.versions.version > 0 ? undefined : CATCHING_UP,
       misfit: bundles?.fault ?? previous.misfit ?? schema.fault ?? missingNames.fault,
@@ -197,10 +197,13 @@ export class ProgramGuards {
 
   /** Checks this member's program against the cluster's. This is the work of the phase "checking". */
   async checkProgram(): Promise<void> {
-    const { interpreter, peers } = this.#context;
+    const { interpreter, node, peers, record } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
     this.agreement.reportIgnored();
     this.earlierPrograms.noteJoin();
+    // The last run may have ended between a copy and its snapshot.
+    const isUnsaved = node.status.snapshotIndex < (record.facts.copiedIndex ?? 0);
+    if (isUnsaved && this.replacement.isIdle) void this.replacement.snapshotSoon();
     await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.check()]);
   }
 
@@ -221,7 +224,7 @@ export class ProgramGuards {
     this.bundles?.activated();
     void this.schema.check();
     // A database that is older than the cluster cannot be rebuilt from the log, so it needs a snapshot.
-    if (this.#context.interpreter.resumedAt === index) void this.#replacement.snapshotSoon();
+    if (this.#context.interpreter.resumedAt === index) void this.replacement.snapshotSoon();
   }
 
   #status(): ProgramStatus {

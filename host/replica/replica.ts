@@ -28,7 +28,7 @@ import { monitorIdentity } from "./cluster/identity.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
-import { checkLeaderStore, checkRecoveredStore, recordCopiedStore } from "./cluster/store-position.js";
+import { checkLeaderStore, checkRecoveredStore } from "./cluster/store-position.js";
 import type { ProgramContext } from "./context.js";
 import { saveState } from "./divergence/clean-stop.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
@@ -258,6 +258,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       lone: this.#lone,
       timers: this.#timers,
       onLoaded: () => {
+        if (!this.#context.queue.isComparable || this.#parts.compare === "never") this.node.clearAlarm();
         this.#guards.start();
         this.whileLeader((signal, term) => this.calls.runTimers(signal, term)).catch(this.#shutdown.fail);
       },
@@ -364,14 +365,15 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       calls: () => this.calls,
       isDevelopment,
       onUnusable: (digest, error) => this.#guards.bundles?.reportUnusable(digest, error),
-      mayLackCode: () => this.#lone.isAlone,
+      mayLackCode: (version) => this.#lone.isAlone || version < (parts.record.facts.copiedVersion ?? 0),
       acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
       onActivated: (before, index) => this.#guards.activated(before, index),
       onLoaded: (stateVersion) => {
         expectOwnMigrations(machine, loaded.store, parts);
         this.#guards.stateChecks.loaded(stateVersion);
       },
-      beforeCopy: (index) => recordCopiedStore(this.#context, index),
+      beforeCopy: (index, version) => this.#guards.replacement.beforeRestore(index, version),
+      beforeSnapshot: (index) => this.#guards.resync.beforeSnapshot(index),
       observer: parts.stateObserver,
       onChange,
     });
@@ -444,6 +446,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       comparison: {
         ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
+        onResult: (differing, compared) => this.#guards.edits.noteComparison(differing, compared),
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,
       },
@@ -491,7 +494,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#identity.stop();
     this.calls.close();
     await closeAll([
-      async () => (isGraceful && outcomes !== undefined ? saveState(this.#context, this.#guards.edits) : undefined),
+      async () => (isGraceful && outcomes !== undefined ? saveState(this.#context) : undefined),
       () => this.node.close({ handOver: isGraceful }),
       () => queue.close(),
       () => this.#guards.stuck.closeStore(),

@@ -41,7 +41,7 @@ export interface Facts extends MemberFacts {
   readonly hasWrongState?: true | undefined;
   /** The index up to which the outcomes may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
-  /** The peers that have had another outcome since the last resync. Release 1.0.0 does not note them. */
+  /** The peers that have had another outcome or state since the last resync. Release 1.0.0 does not note them. */
   readonly differingPeers?: readonly NodeId[];
   /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
   readonly slowCommands?: SkippedCommands | undefined;
@@ -53,6 +53,8 @@ export interface Facts extends MemberFacts {
   readonly intactIndex?: number | undefined;
   /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
   readonly copiedIndex?: number;
+  /** The machine's version in the last such state. Releases up to 1.1.0 do not note it. */
+  readonly copiedVersion?: number;
   /** The index that a state needs for this joined member to run the log on it (copying/earlier-programs.ts). */
   readonly joinedAt?: number;
   readonly bundles?: BundleFacts | undefined;

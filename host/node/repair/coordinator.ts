@@ -183,6 +183,14 @@ export class RepairCoordinator {
     this.#repairs++;
   }
 
+  /** Forgets that states have differed. Without comparisons, only the note of an earlier run can say so. */
+  clearAlarm(): void {
+    const { repair } = this.#options.storage;
+    const removeNote = async () => repair?.isOutlier && repair.setOutlier(false);
+    if (this.comparison !== undefined) this.comparison.clear();
+    else if (this.#options.context.running) removeNote().catch(() => undefined);
+  }
+
   /** Starts the background work, once the node runs. */
   start(): void {
     this.#options.storage.repair?.paceScrubbing?.(() => this.#scrubChunk());

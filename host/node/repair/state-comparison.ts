@@ -128,6 +128,13 @@ export class StateComparison {
     context.notice({ kind: "corrupt", message: policy === undefined ? message : `${message}: ${policy.explain()}` });
   }
 
+  /** Forgets the last result. If the note on the disk cannot be removed now, the next step tries again. */
+  clear(): void {
+    this.result = NO_CORRUPTION;
+    this.differedAt = undefined;
+    this.#save().catch(() => undefined);
+  }
+
   /** Call this before the machine applies the command at `index`, so that a waiting digest can read the state first. */
   applying(index: number): void {
     if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#readState());
@@ -375,6 +382,7 @@ export class StateComparison {
     if (compared.includes(id)) this.differedAt = outliers.includes(id) ? index : undefined;
     this.#hasResult = true;
     this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
+    this.#options.policy?.onResult?.([...outliers, ...disputed], compared);
     if (!isNews) return;
     this.#save().catch((error: unknown) => context.fail(`node ${id} stopped while it checked its data`, error));
     const hint = this.#options.policy?.explain();

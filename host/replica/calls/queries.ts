@@ -366,7 +366,8 @@ export class QueryRunner {
   #fitsCode(): boolean {
     const { hasPrevious, interpreter, store } = this.#options;
     if (store.durability === undefined) return true;
-    return interpreter.index < interpreter.storedIndex ? !hasPrevious : interpreter.versions.version > 0;
+    const { lacksCode, version } = interpreter.versions;
+    return interpreter.index < interpreter.storedIndex ? !hasPrevious && !lacksCode : version > 0;
   }
 
   #settle(pending: Pending, outcome: Outcome): void {

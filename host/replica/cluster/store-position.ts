@@ -60,7 +60,7 @@ export function appliedFromLog(record: ReplicaRecord, storedIndex: number): numb
  * needs the record to pass over the entries that the copy covers.
  * @throws {StateNeededError} if the replica stops first
  */
-export async function recordCopiedStore(context: ProgramContext, index: number): Promise<void> {
+export async function recordCopiedStore(context: ProgramContext, index: number, version: number): Promise<void> {
   const { heartbeat, id, notices, record, runtime, signal } = context;
   const report = (error: unknown) => {
     const problem = `member ${id} cannot write ${record.name} before it replaces its state`;
@@ -69,7 +69,7 @@ export async function recordCopiedStore(context: ProgramContext, index: number):
     return false;
   };
   const copiedIndex = Math.max(index, record.facts.copiedIndex ?? 0);
-  while (!(await record.update({ copiedIndex }).then(() => true, report))) {
+  while (!(await record.update({ copiedIndex, copiedVersion: version }).then(() => true, report))) {
     await sleep(runtime, heartbeat, signal);
     if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
   }

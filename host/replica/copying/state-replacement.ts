@@ -18,6 +18,7 @@ import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import { recordCopiedStore } from "../cluster/store-position.js";
 import type { ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import { StateTransfer } from "./state-transfer.js";
@@ -49,6 +50,8 @@ export interface WrongState {
 }
 
 export class StateReplacement {
+  /** Whether the next state that is loaded leaves the old SQLite file in place under another name. */
+  keepsOldStore = false;
   readonly #transfer: StateTransfer;
   #state: State = "idle";
   /** A description of the copy that is in progress, for the operator. */
@@ -69,8 +72,20 @@ export class StateReplacement {
     return this.#state === "copying" ? this.#activity : undefined;
   }
 
+  get isIdle(): boolean {
+    return this.#state === "idle";
+  }
+
   open(): void {
     this.#transfer.open();
+  }
+
+  /** Runs just before a durable store is replaced. It may have been reopened for another bundle since the copy began. */
+  async beforeRestore(index: number, version: number): Promise<void> {
+    await recordCopiedStore(this.context, index, version);
+    if (this.keepsOldStore) this.context.store.durability?.isolation?.keepAside();
+    // A copy may need several attempts.
+    this.keepsOldStore &&= this.#state === "copying";
   }
 
   /**
@@ -144,15 +159,17 @@ export class StateReplacement {
     source: NodeId | undefined,
     copy: () => Promise<Result>,
   ): Promise<Result> {
-    const { id, notice } = this.context;
+    const { id, interpreter, notice } = this.context;
     const peer = source === undefined ? "another member" : `member ${source}`;
     this.#enter("copying");
+    this.keepsOldStore = cause !== undefined && interpreter.modifiedIndex > 0;
     this.#activity = `member ${id} is copying the state of ${peer}`;
     if (cause !== undefined)
       notice({ kind: "state-needed", message: `member ${id} takes the state of ${peer}, because ${cause}` });
     try {
       return await copy();
     } finally {
+      this.keepsOldStore = false;
       this.#enter(this.#saves > 0 ? "saving" : "idle");
     }
   }

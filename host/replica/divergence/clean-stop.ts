@@ -2,20 +2,19 @@
 
 import { sleep } from "../../base/runtime.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
-import type { EditDetector } from "./edit-detector.js";
 
-/** Takes a last snapshot, and seals the state there. A durable store has its state already. */
-export async function saveState(context: ProgramContext, edits: EditDetector): Promise<void> {
-  const { electionTimeout, interpreter, node, queue, record, runtime, store } = context;
+/**
+ * Takes a last snapshot, and seals the state there. A durable store has its state already. A state that differs from
+ * the majority's is saved too, because the operator may choose it.
+ */
+export async function saveState(context: ProgramContext): Promise<void> {
+  const { electionTimeout, interpreter, node, queue, runtime, store } = context;
   // The next start copies a state anyway.
   if (isResyncPending(context)) return;
   await catchUp(context);
   // A wrong state is sealed already, and lacks the later entries.
   if (queue.isSealed) return;
   if (store.durability !== undefined || interpreter.versions.isMigratedEarly) return;
-  // A replay may heal a state that went wrong in memory, but must not replace one that a resync has chosen.
-  const isChosen = record.facts.resync?.unsaved.includes(context.id) === true && !isResyncPending(context);
-  if (node.isCorrupt && !edits.hasSeenEdit && !isChosen) return interpreter.journal.clear();
   if (!node.status.running || interpreter.versions.version === 0) return;
   const done = new AbortController();
   queue.sealAtNextSnapshot();
@@ -32,7 +31,7 @@ export async function saveState(context: ProgramContext, edits: EditDetector): P
 async function catchUp({ heartbeat, node, queue, runtime }: ProgramContext): Promise<void> {
   const done = new AbortController();
   const abort = () => done.abort();
-  const reading = node.isLeader || node.status.leader === 0 ? Promise.resolve() : node.read("index");
+  const reading = node.isLeader || node.status.leader === 0 ? Promise.resolve() : node.catchUp();
   reading.finally(() => queue.drained()).then(abort, abort);
   await sleep(runtime, heartbeat, done.signal);
 }

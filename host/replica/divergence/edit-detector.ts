@@ -83,8 +83,18 @@ export class EditDetector implements PeerSubscriber {
     this.#context.record.update({ differingPeers }).catch(() => undefined);
   }
 
-  get hasSeenEdit(): boolean {
-    return this.#edited.size > 0;
+  /** Records the result of a comparison of states, which a restart of all members would otherwise forget. */
+  noteComparison(differing: readonly NodeId[], compared: readonly NodeId[]): void {
+    const { id, peers } = this.#context;
+    const isEqual = (peer: NodeId) => compared.includes(id) && compared.includes(peer) && !this.#differences.has(peer);
+    const differs = (peer: NodeId) =>
+      differing.includes(id) || differing.includes(peer) || (this.#differingPeers.includes(peer) && !isEqual(peer));
+    this.#keepDifferingPeers(peers().filter(differs));
+  }
+
+  /** Whether members have differed, in this run or an earlier one, and the operator has yet to choose a state. */
+  get awaitsChoice(): boolean {
+    return this.#differingPeers.length > 0 || this.#context.node.isCorrupt;
   }
 
   status(): CodeStatus {
@@ -132,7 +142,7 @@ export class EditDetector implements PeerSubscriber {
   polled(peer: NodeId, { next, range }: Poll, { lent, slots, status }: PollResponse): void {
     const { interpreter, machine } = this.#context;
     // A member that misses a borrowed outcome takes a peer's state, which would forestall the operator's choice.
-    if (lent !== undefined && !this.#differingPeers.includes(peer) && !disputesSkip(this.#context, status))
+    if (lent !== undefined && !this.awaitsChoice && !disputesSkip(this.#context, status))
       interpreter.journal.borrow(next, lent);
     const isUpgraded = interpreter.versions.bundle === undefined && status.release.version > machine.version;
     if (range !== undefined) this.#compareOutcomes(peer, range, slots, isUpgraded);
@@ -183,7 +193,7 @@ export class EditDetector implements PeerSubscriber {
     const unmended = [...outliers, ...disputed].filter((member) => !isResyncPending(this.#context, member));
     const from = record.facts.resync?.from;
     if (outliers.length > 0 && unmended.length === 0) return `a resync from member ${from} is in progress`;
-    if (this.hasSeenEdit) {
+    if (this.#edited.size > 0) {
       const [members, names] = [[...this.#edited.keys()], [...new Set([...this.#edited.values()].flat())]];
       return `the programs differ in ${nameCommands(names)}, between member ${id} and ${nameMembers(members)}. ${HINT}${this.platforms.note()}`;
     }

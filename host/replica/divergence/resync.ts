@@ -24,7 +24,7 @@ import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isMajority, isResyncPending, type ProgramContext, peersToAsk } from "../context.js";
+import { isMajority, isResyncPending, isResyncSource, type ProgramContext, peersToAsk } from "../context.js";
 import { backupOfState } from "../copying/state-backup.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import type { ReplicaParts } from "../parts.js";
@@ -53,6 +53,8 @@ export class Resync implements PeerSubscriber {
   #comparing: Promise<void> | undefined;
   /** The number of comparisons that this member owes as the leader, so that the alarm ends with the difference. */
   #roundsLeft = 0;
+  /** The number of the latest order when this run last saved its state from a snapshot. */
+  #savedAfter: number | undefined;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
 
   constructor(
@@ -134,6 +136,8 @@ export class Resync implements PeerSubscriber {
     // A write that fails is made up for by the next one.
     this.context.record.update({ resync: merged }).catch(() => undefined);
     this.edits.forget();
+    // Without a digest, all members copy the source, and no comparison can confirm that.
+    if (!this.context.interpreter.versions.isComparable) this.context.node.clearAlarm();
     this.#roundsLeft = MAX_ROUNDS;
     this.check();
   }
@@ -153,6 +157,18 @@ export class Resync implements PeerSubscriber {
     await this.monitor.round();
     this.#copy = undefined;
     return this.#takeCopy();
+  }
+
+  /**
+   * Keeps a state that the operator may still choose, before the leader's snapshot at this index replaces it. Raft
+   * cannot wait for that choice. Call it from the machine's queue.
+   */
+  async beforeSnapshot(index: number): Promise<void> {
+    const mayBeChosen = this.edits.awaitsChoice || this.#isPending || isResyncSource(this.context);
+    if (!mayBeChosen || this.context.interpreter.heldIndex === 0 || this.#savedAfter === this.order.number) return;
+    this.#savedAfter = this.order.number;
+    this.replacement.keepsOldStore = true;
+    await this.#backUp(`before-snapshot-${index}`, "the leader's snapshot");
   }
 
   get #isPending(): boolean {
@@ -281,24 +297,31 @@ export class Resync implements PeerSubscriber {
 
   /** Backs up the old state, in case the operator chose the wrong source. If that fails, the copy still goes ahead. */
   async #keepOldState(): Promise<void> {
-    const { heartbeat, id, interpreter, machine, node, notice, queue, record, runtime, signal, store } = this.context;
-    const { disk, writeBackup } = this.files;
+    const { record } = this.context;
     const { number } = this.order;
-    store.durability?.isolation?.keepAside();
-    if (disk === undefined || writeBackup === undefined || record.facts.backedUpFor === number) return;
+    if (!this.#canBackUp || record.facts.backedUpFor === number) return;
+    await this.#backUp(`before-resync-${number}`, "the resync");
+    // After a crash, the state may be the copy already.
+    await record.update({ backedUpFor: number }).catch(() => undefined);
+  }
+
+  /** Saves the state in the data directory, and gives a notice of the result. Call it from the machine's queue. */
+  async #backUp(name: string, successor: string): Promise<void> {
+    const { heartbeat, id, interpreter, machine, node, notice, queue, runtime, signal, store } = this.context;
+    const { disk, writeBackup } = this.files;
+    if (disk === undefined || writeBackup === undefined) return;
     // A store gives one snapshot at a time.
     while (queue.isReading && !signal.aborted) await sleep(runtime, heartbeat, signal);
-    const file = `${disk.directory}/before-resync-${number}.backup`;
+    const file = `${disk.directory}/${name}.backup`;
     const position = { index: interpreter.index, term: node.term };
     const message = await writeBackup(file, position, backupOfState(id, machine, interpreter, store)).then(
       () =>
-        `member ${id} has saved its state at index ${position.index}, which the resync replaces, as ${file}: delete it once the new state has proved right`,
-      (error: unknown) => `member ${id} has no backup of the state that the resync replaces: ${reasonOf(error)}`,
+        `member ${id} has saved its state at index ${position.index}, which ${successor} replaces, as ${file}: ` +
+        "delete it once the new state has proved right",
+      (error: unknown) => `member ${id} has no backup of the state that ${successor} replaces: ${reasonOf(error)}`,
     );
     invariant(interpreter.index === position.index, "no entry is applied during the backup of a state");
     notice({ kind: "resync-backup", message });
-    // After a crash, the state may be the copy already.
-    await record.update({ backedUpFor: number }).catch(() => undefined);
   }
 
   async #compare(): Promise<void> {

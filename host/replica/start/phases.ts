@@ -64,7 +64,8 @@ export class StartPhases {
    */
   async sync(): Promise<void> {
     await this.#loaded;
-    await this.context.node.read("index");
+    // A member that differs must check its bundle too, because that may be the fix.
+    await this.context.node.catchUp();
     await this.context.queue.drained();
     if (this.#phase !== "loaded") return;
     this.#enter("checking");

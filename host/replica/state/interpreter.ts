@@ -145,7 +145,9 @@ export interface InterpreterOptions extends VersionsOptions {
   /** Called when an activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
   /** Called before a snapshot or a peer's state at this index replaces a durable store. */
-  beforeCopy?(index: number): Promise<void>;
+  beforeCopy?(index: number, version: number): Promise<void>;
+  /** Called before a snapshot at this index replaces the state, while the old state is still whole. */
+  beforeSnapshot?(index: number): Promise<void>;
   /** Called when a snapshot has replaced the state, with the version whose shape it had. */
   onLoaded?(stateVersion: number): void;
   /** Called with each entry that changes the version of the machine or of the cluster. */
@@ -412,6 +414,7 @@ export class Interpreter {
   async restore(headBytes: Uint8Array, state: AsyncIterable<Uint8Array>): Promise<void> {
     const head = decodeData(headBytes) as SnapshotHead;
     const isNeeded = this.#options.store.durability === undefined || head.index > this.#storedIndex;
+    if (head.index > this.heldIndex) await this.#options.beforeSnapshot?.(head.index);
     if (head.index >= this.#adoptedIndex) await this.#load(head, state, isNeeded);
     this.#logIndex = head.index;
   }
@@ -446,7 +449,7 @@ export class Interpreter {
     const stream = new ByteReader(rest);
     if (head.deduplication) await deduplication.load(stream, head.time);
     if (skipRules.length > 0) await this.rules.grant(skipRules);
-    await this.versions.load(head.versions, isNeeded ? () => this.#restoreStore(head.index, stream.rest()) : undefined);
+    await this.versions.load(head.versions, isNeeded ? () => this.#restoreStore(head, stream.rest()) : undefined);
     await this.openStore(head.index + 1);
     this.index = head.index;
     this.versions.clusterVersion = clusterVersion;
@@ -462,9 +465,9 @@ export class Interpreter {
     this.notify();
   }
 
-  async #restoreStore(index: number, state: AsyncIterable<Uint8Array>): Promise<void> {
+  async #restoreStore({ index, versions }: SnapshotHead, state: AsyncIterable<Uint8Array>): Promise<void> {
     const { machine, store } = this.#options;
-    if (store.durability !== undefined) await this.#options.beforeCopy?.(index);
+    if (store.durability !== undefined) await this.#options.beforeCopy?.(index, versions.version);
     await store.restore(state);
     this.resumedAt = index;
     this.hasFirstState = false;

@@ -233,7 +233,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const { interpreter, onDigestError, store } = this.#options;
     const { clusterVersion, machine } = interpreter.versions;
     const isDurable = store.durability !== undefined;
-    if (machine.isDurable === true && machine.digest === undefined) throw new Abandoned("this version has no digest");
+    if (!interpreter.versions.isComparable) throw new Abandoned("this version has no digest");
     if (interpreter.isAhead) throw new Abandoned("the store is still ahead of the log");
     // A database may not allow a query beside the statements of a snapshot.
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");

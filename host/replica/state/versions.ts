@@ -127,8 +127,11 @@ export interface VersionsOptions {
   readonly stalls?: StallMonitor;
   /** With `development`, the program's own code runs the entries of all bundles. */
   readonly isDevelopment?: boolean;
-  /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
-  mayLackCode?(): boolean;
+  /**
+   * Whether a durable machine may lack the code of a version: because its store is a copy from a later one, or because
+   * it is alone and about to migrate (start/lone-start.ts).
+   */
+  mayLackCode?(version: number): boolean;
   /** Called when a kept bundle is needed, and cannot be run. */
   onUnusable?(digest: string, error: unknown): void;
 }
@@ -266,6 +269,11 @@ export class Versions {
     return this.#version > 0 && this.#machine.version > this.#version && this.#machine.migrate !== undefined;
   }
 
+  /** Whether members can compare their states under the code that runs. A durable machine needs a digest for that. */
+  get isComparable(): boolean {
+    return this.#machine.isDurable !== true || this.#machine.digest !== undefined;
+  }
+
   /** Names how states are compared (`ComparisonPolicy.method`). Code that stands in for another version has its own. */
   get comparisonMethod(): string {
     const { digest, version } = this.#machine;
@@ -351,8 +359,8 @@ export class Versions {
     this.#hasRunStepwise ||= activation.isStepwise === true;
     const bundle = this.#bundleOf(activation);
     if (version > before && before > 0) {
-      const isStoredAlone = !changesState && this.#options.mayLackCode?.() === true;
-      if (needsPrevious && from.version !== before && !isStoredAlone) throw this.#lacksPrevious(before);
+      const isStored = !changesState && this.#options.mayLackCode?.(before) === true;
+      if (needsPrevious && from.version !== before && !isStored) throw this.#lacksPrevious(before);
       this.hasPassedUnknownVersion ||= from.version !== before || this.lacksCode;
     }
     // `initial` and `migrate` are part of a version's code.
@@ -453,7 +461,7 @@ export class Versions {
     // A durable store can be migrated only once, at the activation.
     const migratesEarly = version > 0 && machine.version > version && machine.migrate !== undefined;
     if (!migratesEarly || this.#store.durability === undefined) return machine;
-    if (this.#options.mayLackCode?.() !== true) throw this.#lacksPrevious(version);
+    if (this.#options.mayLackCode?.(version) !== true) throw this.#lacksPrevious(version);
     return this.#placeholder(version);
   }
 

@@ -151,8 +151,12 @@ export class Upgrades implements LeaderDuties {
   /** Says what an activation waits for; "" if nothing holds it up. */
   #describeWait(active: MachineVersion, wanted: MachineVersion): string {
     const subject = `the activation of ${nameChange(active, wanted)} waits`;
-    if (this.#isBarred(wanted))
-      return `${subject}, because members differ: go back to the deployed program, and if they still differ then, ${RESYNC_HINT}`;
+    if (this.#isBarred(wanted)) {
+      const fix =
+        active.bundle === undefined ? "" : `. If the code is the cause, first fix it under version ${active.version}`;
+      const hint = `go back to the deployed program, and if they still differ then, ${RESYNC_HINT}`;
+      return `${subject}, because members differ: ${hint}${fix}`;
+    }
     // A member that has the bundle is about to allow it, or says why it does not.
     const statuses = new Map(this.#options.monitor.statuses());
     const hasBundle = (member: NodeId) =>
