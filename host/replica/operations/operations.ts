@@ -2,6 +2,7 @@
 
 import { expectText } from "../../base/checks.js";
 import { sleep, succeeds } from "../../base/runtime.js";
+import { StoreReopenedError } from "../../machine/durable-store.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
@@ -111,12 +112,9 @@ export class Operations {
    * @param options `timeout` limits only the wait for a leader
    */
   async backup<Result>(sink: BackupSink<Result>, options: CallOptions = {}): Promise<Result> {
-    const {
-      context: { node },
-      snapshots,
-    } = this;
+    const { snapshots } = this;
     await this.#awaitCurrent(options);
-    const info = await node.snapshot();
+    const info = await this.#takeSnapshot(options.signal);
     const label = encodeLabel(backupOwnerOf(this.machine));
     const labelled = { ...info, bytes: label.length + info.bytes };
     return snapshots.pin(info.index, () => sink(labelled, this.#pieces(label, info, options.signal)));
@@ -169,6 +167,15 @@ export class Operations {
       platform: platformOf(context),
       seesDifference: this.seesDifference,
     };
+  }
+
+  /** Takes the snapshot for a backup, and starts over if a release interrupts it. */
+  #takeSnapshot(signal: AbortSignal | undefined): Promise<SnapshotInfo> {
+    return this.context.node.snapshot().catch((error: Error) => {
+      if (!(error.cause instanceof StoreReopenedError)) throw error;
+      this.#expectWanted(signal);
+      return this.#takeSnapshot(signal);
+    });
   }
 
   async *#pieces(

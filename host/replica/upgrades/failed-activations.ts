@@ -160,7 +160,7 @@ export class FailedActivations implements PeerSubscriber {
 /** Says why a failed activation is not yet cancelled. `awaited` has the members whose result is unknown. */
 function describeWait(awaited: readonly NodeId[]): string {
   if (awaited.length === 0)
-    return "Commands wait until a change of the members is committed: start the members that are down";
+    return "Commands wait until a change of the members is committed: start or reconnect the unreachable members";
   return (
     `Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: ` +
     "if it had passed, the commands that it has acknowledged since then run under the old version"

@@ -22,6 +22,8 @@ import type { SchemaGuard } from "./schema-guard.js";
 /** A failed migration is tried again after at least this many election timeouts. */
 const RETRY_TIMEOUTS = 5;
 const IDLE_PER_COST = 100;
+/** Election timeouts for which such a retry at first waits for a backup or a copy that it would interrupt. */
+const FIRST_PATIENCE = 150;
 /** Election timeouts for which one attempt of the leader waits for the other members. */
 const ATTEMPT_TIMEOUTS = 2;
 /** The most failed activations before this program gives up, because each stays in the members' records. */
@@ -64,6 +66,8 @@ export class Rehearsals {
   /** The ms that the last rehearsal took. */
   #cost = 0;
   #failedActivations = 0;
+  /** It doubles when it runs out, so a slow backup ends at last, and a stalled one holds no release for ever. */
+  #patience = FIRST_PATIENCE;
   /** The function that brings back the state as of one {@link #position}, with that position. */
   #savepoint: { readonly position: string; readonly undo: Undo | undefined } | undefined;
 
@@ -80,7 +84,14 @@ export class Rehearsals {
 
   get isBackingOff(): boolean {
     const [state, now] = [this.#state, this.#context.runtime.now()];
-    return this.#hasGivenUp || (state.name === "failed" && now < state.until);
+    const delay = this.#interruptsStream ? this.#patience * this.#context.electionTimeout : 0;
+    return this.#hasGivenUp || (state.name === "failed" && now < state.until + delay);
+  }
+
+  /** Whether a rehearsal would now end a stream, because it reopens the store with the code of another bundle. */
+  get #interruptsStream(): boolean {
+    const { interpreter, queue, store } = this.#context;
+    return queue.isStreaming && store.durability !== undefined && interpreter.versions.hasBundles;
   }
 
   get #hasGivenUp(): boolean {
@@ -180,6 +191,7 @@ export class Rehearsals {
     const { changedAt, versions } = interpreter;
     if (this.hasPassed(version)) return "passed";
     if (this.isBackingOff) return "failed";
+    if (this.#interruptsStream && this.#state.name === "failed") this.#patience *= 2;
     const begun = runtime.now();
     const result = await this.options.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
