@@ -61,6 +61,12 @@ export function peersToAsk({ id, node, peers }: ProgramContext): PeersToAsk {
   return { ids, isComplete: !changePending && node.roles() !== 0 };
 }
 
+/** Whether there is certainly no peer to ask. */
+export function isOnlyMember(context: ProgramContext): boolean {
+  const { ids, isComplete } = peersToAsk(context);
+  return isComplete && ids.length === 0;
+}
+
 /** Whether this member and the peers that have responded are a majority of the voters. */
 export function isMajority({ id, node }: ProgramContext, hasResponded: (peer: NodeId) => boolean): boolean {
   const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);

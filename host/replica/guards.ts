@@ -239,6 +239,7 @@ export class ProgramGuards {
       // The source of a resync has loaded nothing, but its log may not reproduce its state either.
       resumedAt: Math.max(interpreter.resumedAt, Math.min(this.resync.settledAt, interpreter.index)),
       ...this.failedActivations.status(),
+      lastMigration: this.earlierPrograms.lastMigration,
       skipped: record.facts.skipped,
       activationFailure: this.bundles?.refusal ?? this.rehearsals.failure?.message,
       migrationSummary: this.rehearsals.failure?.summary,

@@ -3,7 +3,7 @@
 import { describeError } from "../base/fs-errors.js";
 import { isMalformed } from "../machine/store-errors.js";
 import type { Platforms } from "./cluster/platforms.js";
-import { type ProgramContext, RESYNC_HINT } from "./context.js";
+import { isOnlyMember, type ProgramContext, RESYNC_HINT } from "./context.js";
 import type { StateReplacement } from "./copying/state-replacement.js";
 import type { Resync } from "./divergence/resync.js";
 import { StateNeededError } from "./state/interpreter.js";
@@ -88,8 +88,8 @@ export class StateRecovery {
   }
 
   async #replaceState(cause: unknown): Promise<boolean> {
-    const { interpreter, node, peers } = this.context;
-    if (peers().length === 0 && node.roles() !== 0) return false;
+    const { interpreter } = this.context;
+    if (isOnlyMember(this.context)) return false;
     const reason = cause instanceof StateNeededError ? cause.reason : describeError(cause);
     const isReplaced = await this.options.replacement.replace(interpreter.heldIndex, reason);
     if (isReplaced) this.#damagedAt = undefined;

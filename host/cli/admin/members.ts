@@ -1,8 +1,8 @@
 /** `metalraft members`, `add`, `remove`, `replace` and `promote`: the members of a cluster. */
 
 import { Command } from "#included/commander";
-import type { MembersBody } from "../../client/admin-body.js";
-import { AdminClient } from "../../client/admin-client.js";
+import { MEMBER_STATUS_PREFIX, type MembersBody } from "../../client/admin-body.js";
+import { AdminClient, parseBody } from "../../client/admin-client.js";
 import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/members.js";
 import { type DesiredState, Retrier, readMembers, reconcile } from "../../server/desired-state/reconcile.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
@@ -10,7 +10,9 @@ import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { membersTable } from "./member-text.js";
 import { checkNewMembers } from "./preflight.js";
+import { statusSchema } from "./status-body.js";
 
+const STATUS_TIMEOUT_MS = 2000;
 const MEMBER_ARGUMENT = "ID=host:port,http=host:port";
 
 const ADD_EXAMPLES = `
@@ -82,7 +84,9 @@ function removeCommand(): Command {
     .option("--force", "even if no majority of the remaining voters responds: nothing can be written until it does");
   return addAdminFlags(command).action(async (ids: readonly number[], flags: RemoveFlags) => {
     const client = new AdminClient(nodesOf(flags));
-    expectMembers(await readMembers(client, new Retrier(flags.timeout, { report: tell })), ids);
+    const found = await readMembers(client, new Retrier(flags.timeout, { report: tell }));
+    expectMembers(found, ids);
+    await warnOfLastState(client, found, ids);
     await reach(
       flags,
       client,
@@ -90,6 +94,18 @@ function removeCommand(): Command {
       `${nodes(ids)} ${ids.length > 1 ? "are" : "is"} out and may be stopped`,
     );
   });
+}
+
+/** Warns if no remaining replica has a usable state. The leader still removes a member that is down. */
+async function warnOfLastState(client: AdminClient, { members }: MembersBody, ids: readonly number[]): Promise<void> {
+  if (members.some(({ http }) => http !== null)) return;
+  const standingOf = async (id: number) => {
+    const reply = await client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + id }, STATUS_TIMEOUT_MS);
+    return reply.kind === "done" ? (parseBody(statusSchema, reply.body).program?.standing ?? []) : [];
+  };
+  const standings = (await Promise.all(members.flatMap(({ id }) => (ids.includes(id) ? [] : standingOf(id))))).flat();
+  if (standings.length > 0 && standings.every((standing) => standing === "copying" || standing === "wrong"))
+    tell(`warning: no remaining member that responds has a usable state, so keep the data of ${nodes(ids)}`);
 }
 
 function replaceCommand(): Command {

@@ -61,7 +61,7 @@ export interface ChangeLimits {
 
 /** This member as the source of a state for new members (copying/earlier-programs.ts). */
 interface StateSource {
-  hasOnlyState(): Promise<boolean>;
+  haveOnlyState(leaving: readonly NodeId[]): Promise<boolean>;
   prepareJoin(): boolean;
 }
 
@@ -168,7 +168,7 @@ export class MemberChanges {
     if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
     // Each attempt checks anew, because the other members with a state may leave meanwhile.
     const unlessNeeded = async <Result>(remove: () => Promise<Result>) =>
-      (await this.states.hasOnlyState())
+      (await this.states.haveOnlyState([id]))
         ? { obstacle: "no other member that responds has copied its state" }
         : await remove();
     await this.#pursue("leave", other, limits, async (peer, base) => {
@@ -275,6 +275,7 @@ export class MemberChanges {
     const { node } = this.#context;
     if (node.roles(id) !== MemberRole.LEARNER) return;
     const { index, members } = node.configuration();
+    if (await this.states.haveOnlyState([replaces])) return;
     const target = members
       .filter((member) => member.id !== replaces)
       .map((member) => (member.id === id ? { ...member, roles: MemberRole.VOTER } : member));

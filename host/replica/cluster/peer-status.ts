@@ -62,6 +62,8 @@ export interface ProgramStatus {
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;
   /** The last term in which the member began a hand-over because it was stalled or behind. Release 0.7.0 omits it. */
   readonly handedOverIn?: number | undefined;
+  /** The index of the last migration whose result the member has. Releases up to 1.1.0 omit it. */
+  readonly lastMigration?: number;
 }
 
 /** A range of indexes in the journal of outcomes, with the hash of its slots. */

@@ -17,6 +17,7 @@ import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { appliedFromLog } from "../cluster/store-position.js";
 import { isResyncPending, type ProgramContext, peersToAsk } from "../context.js";
+import { RIGHTS } from "../standing.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { StateReplacement } from "./state-replacement.js";
 
@@ -29,6 +30,9 @@ const NEXT: Readonly<Record<State, readonly State[]>> = {
   joined: [],
   resumed: [],
 };
+
+/** The number of polls that a member must miss to count as lost. */
+const POLLS_OF_SILENT = 2;
 
 export class EarlierPrograms {
   #state: State;
@@ -45,13 +49,14 @@ export class EarlierPrograms {
     private readonly joins: boolean,
   ) {
     const { interpreter, record, store } = context;
-    const { hasLog } = record.facts;
+    const { hasLog, joinedAt = 0 } = record.facts;
     const { journal, storedIndex } = interpreter;
     const isDurable = store.durability !== undefined;
     // The last run may have ended after the leader's snapshot, and before the copy.
     const lastApplied = isDurable ? appliedFromLog(record, storedIndex) : journal.last;
     this.#stateOnReturn = hasLog && isDurable && storedIndex === 0 ? "emptied" : "resumed";
-    this.#state = joins && (!hasLog || lastApplied === 0) ? "new" : this.#stateOnReturn;
+    // A state in memory loses its copy if no snapshot has it. That shows once the disk is read.
+    this.#state = joins && (!hasLog || lastApplied === 0 || joinedAt > 0) ? "new" : this.#stateOnReturn;
   }
 
   /** Why this member applies nothing; undefined unless it is waiting. */
@@ -98,25 +103,31 @@ export class EarlierPrograms {
     return isHeldUp && runtime.now() - this.#joinSnapshot.since > electionTimeout;
   }
 
-  /** Whether no peer is known to have this member's state. A member becomes a voter before it has its copy. */
-  async hasOnlyState(): Promise<boolean> {
-    const { interpreter, peers, standing } = this.context;
-    if (interpreter.versions.version === 0 || standing().sendsState === "never") return false;
-    const index = this.#lastMigration;
-    const canStandIn = (peer: NodeId) => {
-      const status = this.monitor.statusOf(peer);
-      return hasState(status) && (status?.stateIndex ?? index) >= index && !isResyncPending(this.context, peer);
-    };
-    if (peers().some(canStandIn)) return false;
-    await this.monitor.round();
-    return !peers().some(canStandIn);
+  /**
+   * Whether one of these members has a state that none of the others is known to have. A member becomes a voter before
+   * it has its copy. One that does not respond counts as lost, and so has no state.
+   */
+  async haveOnlyState(leaving: readonly NodeId[]): Promise<boolean> {
+    for (let round = 0; ; round++) {
+      const statuses = this.monitor.statuses();
+      const going = statuses.flatMap(([member, status]) => (leaving.includes(member) ? [status] : []));
+      const index = Math.max(0, ...going.map((status) => status?.lastMigration ?? 0));
+      const canStandIn = ([member, status]: (typeof statuses)[number]) =>
+        !leaving.includes(member) &&
+        hasState(status) &&
+        (status?.stateIndex ?? index) >= index &&
+        !isResyncPending(this.context, member);
+      if (going.length === 0 || statuses.some(canStandIn)) return false;
+      if (round >= (going.includes(undefined) ? POLLS_OF_SILENT : 1)) return going.some(mayBeSource);
+      await this.monitor.round();
+    }
   }
 
   /**
    * The index of the last migration that this member has passed, or whose result it has copied. It may still fail on
    * a peer that has not got past it, and without this member, the peers would then cancel it.
    */
-  get #lastMigration(): number {
+  get lastMigration(): number {
     const { failedActivations = {}, migratedAt = 0 } = this.context.record.facts;
     const copied = Object.entries(failedActivations).flatMap(([at, result]) => (result === "stands" ? Number(at) : []));
     return Math.max(migratedAt, ...copied);
@@ -128,9 +139,10 @@ export class EarlierPrograms {
     const isNew = this.#state === "new";
     for (; isNew || !node.isLeader; await sleep(runtime, heartbeat, signal)) {
       if (signal.aborted) throw new StateNeededError("this member has no state yet", "start it again");
+      const { isComplete } = peersToAsk(this.context);
       const statuses = await this.#pollSources();
       const index = Math.max(0, ...statuses.map(replayStartOf));
-      const isSettled = statuses.some(hasState) || !statuses.includes(undefined);
+      const isSettled = statuses.some(hasState) || (isComplete && !statuses.includes(undefined));
       const mustCopy = index > interpreter.heldIndex;
       if (mustCopy ? await this.replacement.replace(index) : isSettled) break;
       this.#enter("waiting");
@@ -174,6 +186,11 @@ export class EarlierPrograms {
 function hasState(status: ProgramStatus | undefined): boolean {
   if (status === undefined || status.stateIndex === 0) return false;
   return status.standing !== "wrong" && status.standing !== "copying" && status.standing !== "starting";
+}
+
+/** Whether a member could send a state, now or once it has caught up. */
+function mayBeSource(status: ProgramStatus | undefined): boolean {
+  return status !== undefined && RIGHTS[status.standing ?? "sound"].sendsState !== "never";
 }
 
 /** The index up to which a new member must not run the log itself, as far as one peer knows. */

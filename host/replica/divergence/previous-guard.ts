@@ -17,7 +17,7 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
-import { nameCommands, type ProgramContext } from "../context.js";
+import { isOnlyMember, nameCommands, type ProgramContext } from "../context.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import { disputesSkip } from "./skip-disputes.js";
 
@@ -210,11 +210,11 @@ export class PreviousGuard {
 
   /** Replaces a state from a wrong `previous` by a peer's, before any entry. A member that is alone keeps its state. */
   async heal(): Promise<void> {
-    const { interpreter, peers } = this.context;
+    const { interpreter } = this.context;
     if (this.#state !== "healing") return;
     await this.options.replacement.replaceWrong({
       cause: "its own comes from a previous that was not the deployed program",
-      isLastState: () => peers().length === 0,
+      isLastState: () => isOnlyMember(this.context),
     });
     this.#since = interpreter.index;
     this.#keepSince({ wrongUpTo: this.#since });

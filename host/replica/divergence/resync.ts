@@ -282,13 +282,14 @@ export class Resync implements PeerSubscriber {
 
   /** Whether the source is removed for good, no peer has its state, and no member with a lower id is pending. */
   get #succeedsSource(): boolean {
-    const { id, node, peers } = this.context;
+    const { id } = this.context;
+    const { ids, isComplete } = peersToAsk(this.context);
     const yields = (peer: NodeId) => {
       const { hasResyncCopy, standing = "sound" } = this.monitor.statusOf(peer) ?? {};
       const isAhead = peer < id && isResyncPending(this.context, peer);
       return peer !== this.order.from && !isAhead && hasResyncCopy !== true && RIGHTS[standing].sendsState === "never";
     };
-    return !node.status.changePending && peers().every(yields);
+    return isComplete && ids.every(yields);
   }
 
   get #canBackUp(): boolean {

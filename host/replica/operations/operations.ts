@@ -7,7 +7,7 @@ import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness, NO_VOTER_YET, STATE_DIFFERS } from "../../member/readiness.js";
-import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
+import { BadChangeError, CorruptError, NoQuorumError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { PREPARING } from "../../node/snapshot/progress.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
@@ -15,7 +15,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
 import type { MemberChanges } from "../cluster/membership.js";
 import { platformOf } from "../cluster/platforms.js";
-import type { ProgramContext } from "../context.js";
+import { nameMembers, type ProgramContext } from "../context.js";
 import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
@@ -54,6 +54,7 @@ export class Operations {
         ...(context.queue.isTakingSnapshot && { snapshotActivity: PREPARING }),
       }),
       (from, after) => guards.resync.begin(from, after),
+      (target, isForced) => this.expectStateAmong(target, isForced),
     );
   }
 
@@ -142,6 +143,24 @@ export class Operations {
     const order = (await this.admin.send(member, { kind: "resync", from, after }, timeout)).program?.resync;
     if (order?.from !== from) throw new BadChangeError(`a resync from member ${order?.from} has come first`);
     return order;
+  }
+
+  /**
+   * On the leader: refuses a change of the members that would remove the only usable state.
+   * @param isForced whether the operator relies on remaining members that do not respond
+   * @throws {BadChangeError | NoQuorumError}
+   */
+  async expectStateAmong(target: readonly { readonly id: NodeId }[], isForced: boolean): Promise<void> {
+    const { id, node, peers } = this.context;
+    const leaving = [id, ...peers()].filter((member) => target.every((each) => each.id !== member));
+    if (!node.isLeader || target.length === 0 || !(await this.guards.earlierPrograms.haveOnlyState(leaving))) return;
+    const silent = target.filter((each) => each.id !== id && this.guards.monitor.statusOf(each.id) === undefined);
+    if (isForced && silent.length > 0) return;
+    if (silent.length === target.length) throw new NoQuorumError();
+    throw new BadChangeError(
+      `no other member that responds has copied the state of ${nameMembers(leaving)}: ` +
+        "wait until a remaining member is ready, and try again",
+    );
   }
 
   #programView(): ProgramView {

@@ -78,6 +78,7 @@ export class RemoteAdmin {
     private readonly node: RaftNode<void>,
     private readonly replicaView: () => Pick<MemberView, "applied" | "program" | "snapshotActivity">,
     private readonly resync: (from: NodeId, after: number) => Promise<void>,
+    private readonly expectState: (target: readonly MemberInfo[], isForced: boolean) => Promise<void>,
   ) {}
 
   open(): void {
@@ -117,8 +118,10 @@ export class RemoteAdmin {
   async #handle(order: Order): Promise<Response> {
     const { node } = this;
     try {
-      if (order.kind === "reconfigure") await node.reconfigure(order.target, order.options);
-      else if (order.kind === "resync") await this.resync(order.from, order.after);
+      if (order.kind === "reconfigure") {
+        await this.expectState(order.target, order.options.force === true);
+        await node.reconfigure(order.target, order.options);
+      } else if (order.kind === "resync") await this.resync(order.from, order.after);
       else if (order.kind === "transfer") {
         if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
         if (order.to !== node.status.id) await node.transfer(order.to);

@@ -24,8 +24,8 @@ export interface AdministrationOptions {
   readonly remoteLeader?: RemoteLeader;
   /** The clock of deadlines. */
   readonly now: () => number;
-  /** Rejects with a {@link ClusterError} if a new member's release is too old for the entries in the log. */
-  readonly expectCapable?: ((newMembers: Rows, all: Rows) => Promise<void>) | undefined;
+  /** Rejects with a {@link ClusterError} if the members could not carry on, as with a release that is too old. */
+  readonly expectCapable?: ((newMembers: Rows, all: Rows, force: boolean) => Promise<void>) | undefined;
 }
 
 /** A leader without an HTTP address. Time limits are in ms. */
@@ -84,6 +84,7 @@ export class Administration {
         await expectCapable?.(
           edited.filter(({ id }) => members.every((member) => member.id !== id)),
           edited,
+          force,
         );
         return { index: await submit(edited, index) };
       }
