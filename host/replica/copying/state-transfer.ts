@@ -16,7 +16,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import { LostRequestError } from "../../transport/requests/requester.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
-import { isResyncSource, type ProgramContext } from "../context.js";
+import { isResyncSource, type ProgramContext, peersToAsk } from "../context.js";
 
 const PIECE_BYTES = 192 << 10;
 /** The limits of a response with many pieces. */
@@ -83,13 +83,12 @@ export class StateTransfer {
    * @returns false if no peer will ever have one, the copy is no longer wanted, or the replica stops
    */
   async receive(index: number, isWanted = () => true): Promise<boolean> {
-    const { heartbeat, node, peers, runtime, signal } = this.#context;
+    const { heartbeat, runtime, signal } = this.#context;
     const progress = this.#progress();
     for (let isPossible = true; isPossible && !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-      const { leader } = node.status;
-      isPossible = false;
-      // A member that joins knows its leader before it knows the members.
-      for (const peer of new Set(leader === 0 || node.isLeader ? peers() : [leader, ...peers()])) {
+      const { ids, isComplete } = peersToAsk(this.#context);
+      isPossible = !isComplete;
+      for (const peer of ids) {
         if (!isWanted()) return false;
         const ending = await this.#receiveFrom(peer, index);
         if (ending === "end") return true;

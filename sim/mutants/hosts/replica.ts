@@ -76,9 +76,9 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-backup-is-stale",
     rule: "A backup has everything that was acknowledged before it.",
     file: "host/replica/operations/operations.ts",
-    text: "const info = await node.snapshot();",
+    text: "const info = await this.#takeSnapshot(options.signal);",
     instead:
-      "const { snapshotIndex } = node.status;\n    const info = await (snapshotIndex > 0 ? snapshots.info(snapshotIndex) : node.snapshot());",
+      "const { node } = this.context;\n    const { snapshotIndex } = node.status;\n    const info = await (snapshotIndex > 0 ? snapshots.info(snapshotIndex) : node.snapshot());",
     ...FOUND_BY_REPLICAS,
   },
   {
