@@ -55,7 +55,7 @@ export function encodeEntry(term: number, kind: number, payload: Uint8Array): Ui
   return bytes;
 }
 
-export function survivorsOf(log: LossyLog): SurvivingLog {
+export function survivorsOf(log: LossyLog, lastIndex = log.head.index): SurvivingLog {
   const { dropped } = log;
   const snapshotIndex = log.snapshot?.index ?? 0;
   return {
@@ -66,7 +66,7 @@ export function survivorsOf(log: LossyLog): SurvivingLog {
       let index = snapshotIndex;
       for (const run of log.entries()) {
         for (const entry of entriesIn(run)) {
-          index++;
+          if (++index > lastIndex) return;
           if (entry[Entry.kind] !== EntryKind.NORMAL) continue;
           yield {
             index,

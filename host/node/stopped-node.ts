@@ -151,9 +151,11 @@ export class StoppedNode {
   }
 
   /** Calls `use` with the commands that a recovery keeps, and the machine's part of the snapshot before them. */
-  replay<T>(use: (log: SurvivingLog, state: Iterable<Uint8Array>) => T): Promise<T> {
+  async replay<T>(use: (log: SurvivingLog, state: Iterable<Uint8Array>) => T): Promise<T> {
+    // The files may also hold entries that a snapshot has superseded.
+    const { lastIndex } = await this.read();
     return this.#withSalvage(async (_, log, __, store) =>
-      use(survivorsOf(log), log.snapshot ? stateIn(store, log.snapshot) : []),
+      use(survivorsOf(log, lastIndex), log.snapshot ? stateIn(store, log.snapshot) : []),
     );
   }
 

@@ -3,14 +3,18 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { succeeds } from "../../../host/base/runtime.js";
 import type { AuthChange } from "../../../host/kv/auth/auth-store.js";
 import { guarded, guardOf } from "../../../host/kv/guard.js";
 import { KvMachine } from "../../../host/kv/machine.js";
 import { encodeRequest, NOBODY, type StoreRequest } from "../../../host/kv/request.js";
+import { StoppedNode } from "../../../host/node/stopped-node.js";
+import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import { replayStore } from "../../../host/recovery/store-replay.js";
 import { startServer } from "../../../host/server/index.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { writtenBy } from "../cli/complaint.js";
+import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const bytes = (text: string) => Buffer.from(text);
 const put = (key: string, lease = 0n) =>
@@ -127,6 +131,30 @@ test("a node that lagged continues above all revisions of the old cluster, whose
   expect(await (await fetch(`${server.url}/v1/watch?since=${seen}`)).text()).toContain("event: compacted");
   const keys = ["in-log", "in-snapshot", "new"].map((key) => ({ key }));
   expect(await (await fetch(`${server.url}/v1/keys`)).json()).toMatchObject({ keys });
+});
+
+test("a recovery can be repeated after a power failure at any of its calls", async () => {
+  const data = temporaryDirectory();
+  const { server, write } = await serve(data);
+  const seen = await write("kept");
+  await server.stop();
+  const files = new Map(readdirSync(data).map((name) => [`/data/${name}`, readFileSync(join(data, name))]));
+  for (let calls = 0, isDone = false; !isDone; calls++) {
+    const disk = FaultyDisk.of(files);
+    const options = () => ({ id: 1, directory: "/data", fileSystem: disk.mount() });
+    const interrupted = new StoppedMember(options());
+    let left = calls;
+    disk.fault = (call) => (/write|sync|rename|remove/.test(call) && left-- <= 0 ? "EIO" : undefined);
+    isDone = await succeeds(interrupted.write([{ id: 1 }]));
+    disk.fault = () => undefined;
+    disk.crash(drawFrom(calls + 1));
+    if (!isDone) await new StoppedMember(options()).write([{ id: 1 }]);
+    disk.kill();
+    const facts = { clusterVersion: undefined, hasUsers: false };
+    const { machine } = await new StoppedNode(options()).replay((log, state) => replayStore(log, state, facts));
+    expect(machine.get("kept"), `after ${calls} calls`).toBeDefined();
+    expect(machine.space.compacted).toBeGreaterThan(seen);
+  }
 });
 
 test("a dry run names the failing entries, and warns that the login will be off", async () => {
