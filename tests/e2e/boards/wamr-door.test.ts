@@ -1,4 +1,4 @@
-/** The guide's door on three emulated 32-bit boards, with exactly the engine and the pool of the guide's project. */
+/** The guide's door on three emulated 32-bit boards and a fourth that joins, with its project's engine and pool. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -45,8 +45,8 @@ it.skipIf(whyNoBoards("classic") !== undefined)("the door takes deployments unde
   expect(fitting).toEqual([edited, larger]);
   expect(chipsTooSmall(readMachine(edited), pool.engine, pool.bytes)).toEqual([]);
 
-  const { boards, gateway } = await startDoors({ interpreter: pool.engine, poolBytes: pool.bytes });
-  const [one, two, three] = boards;
+  const { address, boards, gateway } = await startDoors({ interpreter: pool.engine, poolBytes: pool.bytes });
+  const [one, two, three, joiner] = boards;
   await says(one, "enrol 7 Ada Staff", /^ok/);
   await gateway.commands["swipe"]?.({ uid: 7n }, patient);
   await gateway.deploy(edited, patient);
@@ -69,7 +69,10 @@ it.skipIf(whyNoBoards("classic") !== undefined)("the door takes deployments unde
   expect(deploying.stderr).toContain("node 2 has not switched");
 
   await two.start();
-  for (const board of [one, two, three]) {
+  await joiner.start();
+  await says(joiner, `join ${address(2)}`, /^ok|has members already/);
+  await says(joiner, "members", /5 voter/);
+  for (const board of boards) {
     await says(board, "status", new RegExp(readMachine(larger).sha256.slice(0, 8)));
     await says(board, "display", /20.0 C, 2 swipes/);
   }

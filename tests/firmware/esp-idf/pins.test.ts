@@ -48,11 +48,11 @@ let dir = "";
 const spikes = (hertz: number) =>
   Array.from({ length: 60 }, (_, tick) => ((tick * TICK_MS) % (500 / hertz) < 2 ? "0" : "1")).join("");
 
-async function startCluster(size: number, hardware = {}): Promise<{ boards: FakeBoard[]; ports: number[] }> {
+async function startCluster(size: number, hardware = {}, build = "build") {
   const [flash, ports] = [temporaryDirectory(), await freePorts(size)];
   const members = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join();
   const blank = (at: number) =>
-    new FakeBoard({ ...hardware, FAKE_FLASH: join(flash, `${at}`) }, join(dir, "build/example"));
+    new FakeBoard({ ...hardware, FAKE_FLASH: join(flash, `${at}`) }, join(dir, build, "example"));
   const boards = await Promise.all(ports.map((port, at) => blank(at).setUp({ id: at + 1, port, members })));
   for (const board of boards) await board.until("presses", /^value/);
   return { boards, ports };
@@ -123,6 +123,19 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     await bind(again, "pins remove 4", "pins remove 3");
     expect(await again.type("!pin 4")).toBe("1 after 2");
     expect(await (await again.powerCycle()).type("pins")).toMatch(/^no pins are bound/);
+  });
+
+  it("keep sixteen bindings with calls of 63 bytes, on a chip with so many pins", async () => {
+    const chip = { IDF_TARGET_ESP32C3: "n", IDF_TARGET_ESP32S3: "y", METALRAFT_LED_PIN: "21" };
+    buildOnFakes(join(dir, "s3"), { ...chip, METALRAFT_MACHINE_FILE: `"${join(dir, "1.wasm")}"` }, "example");
+    const [board] = (await startCluster(1, {}, "s3")).boards as [FakeBoard];
+    const output = (pin: number, bytes = 63) => `output ${pin} ${"reached ".padEnd(bytes, "0")}`;
+    expect(await board.type(output(0, 64))).toContain("at most 63 bytes");
+    for (let pin = 0; pin < 16; pin++) await bind(board, output(pin));
+    expect(await board.type(output(16))).toContain("at most 16 bindings");
+    for (let pin = 0; pin < 17; pin++) await bind(board, `pins remove ${pin}`, output((pin + 16) % 17));
+    const again = await board.powerCycle();
+    for (let pin = 0; pin < 16; pin++) await again.until(`!pin ${pin}`, /^1 /);
   });
 
   it("read the bindings as 0.6.0 stored them", async () => {
