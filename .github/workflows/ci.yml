@@ -63,7 +63,7 @@ jobs:
           - { parts: firmware spec vitest --shard=1/3, node: 26 }
           - { parts: firmware spec vitest --shard=2/3, node: 26 }
           - { parts: firmware spec vitest --shard=3/3, node: 26 }
-          - { parts: wamr firmware firmware-c fuzz-targets guide upgrade }
+          - { parts: wamr firmware firmware-c boards fuzz-targets guide upgrade }
           - { parts: campaign etcd kubernetes windows frameworks tsc }
           - { parts: runtimes replicas package site explorer wine arm64 power-cuts }
     runs-on: ubuntu-latest
@@ -111,3 +111,16 @@ jobs:
         with:
           name: replica-failures
           path: sim-failures/
+
+  boards:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    # Its cargo fetches the firmware's C dependencies.
+    container: rust:1-bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm run sim:boards -- --minutes 30 --jobs 4 --seed $((GITHUB_RUN_NUMBER * 1000000))

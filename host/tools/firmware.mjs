@@ -128,7 +128,6 @@ function posix(engine) {
       "metalraft-limits-test",
       "metalraft-clock-test",
       "metalraft-deploy-test",
-      "metalraft-forwarding-test",
       "metalraft-hello-test",
       "metalraft-history-test",
       "metalraft-identity-test",
@@ -137,8 +136,8 @@ function posix(engine) {
       "metalraft-routes-test",
       "metalraft-sealed-test",
       "metalraft-switch-test",
-      "metalraft-typed-test",
       "metalraft-decimal-test",
+      ...(engine === "fast" ? ["metalraft-world"] : []),
     ],
     tools: tools("cmake", "make", "cc", "cargo"),
     settings: [],
@@ -273,6 +272,20 @@ export function wasMoved(directory) {
   return made !== undefined && made !== directory;
 }
 
+/**
+ * Builds a machine in this process, so that the compiler is loaded once.
+ * @param {string} source
+ * @param {string} file
+ * @param {string} [previous] The file from which it takes over.
+ */
+export async function compileMachine(source, file, previous) {
+  const load = (/** @type {string} */ name) =>
+    import(new URL(`../../dist/host/wasm-machine/${name}`, import.meta.url).href);
+  const [{ buildMachine }, { readMachineFile }] = await Promise.all([load("compile.js"), load("file.js")]);
+  const { bytes } = await buildMachine(source, previous && readMachineFile(readFileSync(previous)));
+  writeFileSync(file, bytes);
+}
+
 /** Builds the machines, unless they are newer than all that they are made from. */
 async function buildMachines() {
   const tools = ["host/wasm-machine", "host/wasm-machine/compiler", "firmware/wasm/assembly"].flatMap((directory) =>
@@ -283,16 +296,8 @@ async function buildMachines() {
   for (const source of MACHINES) {
     const file = machineFile(source);
     if (existsSync(file) && statSync(file).mtimeMs > changed) continue;
-    // In this process, so that the compiler is loaded once.
-    const load = (/** @type {string} */ name) =>
-      import(new URL(`../../dist/host/wasm-machine/${name}`, import.meta.url).href);
-    const [{ buildMachine }, { readMachineFile }] = await Promise.all([load("compile.js"), load("file.js")]);
     const previous = PREVIOUS.get(basename(source, ".ts"));
-    const { bytes } = await buildMachine(
-      join(ROOT, source),
-      previous && readMachineFile(readFileSync(machineFile(previous))),
-    );
-    writeFileSync(file, bytes);
+    await compileMachine(join(ROOT, source), file, previous && machineFile(previous));
   }
 }
 

@@ -22,6 +22,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   fuzz-firmware [target ...]
                         build, then run libFuzzer on the firmware's parsers; takes --seconds n
+  sim-boards            build, then run the seeded world of boards; takes --seed n, --runs n, --minutes n, --jobs n
+                        and --verbose
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
   dashboard             take the picture of the dashboard in docs/guide/operations.md; needs prometheus
@@ -118,6 +120,12 @@ const TASKS = {
     await buildOrThrow();
     const { fuzzFirmware } = await import("./firmware/firmware-fuzz.mjs");
     process.exitCode = (await fuzzFirmware(args)) ? 0 : 1;
+  },
+  async "sim-boards"(args) {
+    const { buildOrThrow } = await import("./build.mjs");
+    await buildOrThrow();
+    const { simulateBoards } = await import("./firmware/board-world.mjs");
+    process.exitCode = (await simulateBoards(args)) ? 0 : 1;
   },
   async test(args) {
     const { test } = await import("./testing/test.mjs");

@@ -31,29 +31,11 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
     },
   );
 
-  it.skipIf(!existsSync(fileOf("forwarding")))("apply a command of any board as often as its outcome says", () => {
-    const { status, stderr, stdout } = run("forwarding");
-    expect([status, stderr]).toEqual([0, ""]);
-    expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
-  });
-
   it.skipIf(interpreter !== "fast" || !existsSync(fileOf("join")))(
     "create one cluster, and find it by a search",
     () => {
       const { status, stderr, stdout } = run("join");
       expect([status, stderr, stdout]).toEqual([0, "", "6 scenarios, 20 seeds\n"]);
-    },
-  );
-
-  // The compiled engine has one instance of a module in a process.
-  it.skipIf(interpreter === "wasm2c" || !existsSync(fileOf("typed")))(
-    "apply each typed command once, and switch machines at one index",
-    () => {
-      const { status, stderr, stdout } = run("typed", TALLIES);
-      expect([status, stderr]).toEqual([0, ""]);
-      expect(stdout).toMatch(
-        /^\d+ seeds: \d{4,} done, \d{2,} of them repeated in the log, \d+ not done, \d+ unknown\n$/,
-      );
     },
   );
 
@@ -70,7 +52,6 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
     const files = [1, 2, 3, "large"].map((version) => `build/firmware/machines/tally-${version}.wasm`);
 
     it.each([
-      ["under lost, doubled and late datagrams", "seeds", /^\d+ seeds, \d{3,} power cuts\n$/],
       ["with a power cut in every write", "cuts", /^\d{3} power cuts\n$/],
       ["and switch to it even in the smallest pool that accepts it", "pools", /^2 files\n$/],
       ["or refuse it, and run on", "refusals", /a new cluster ignores old slots\n$/],

@@ -4,62 +4,33 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "board.h"
 #include "bytes.h"
 #include "metalraft/module.h"
 #include "random.h"
 #include "settings.h"
 
-#define SECTOR 4096u
-#define DATAGRAM (MR_AEAD_BYTES + MR_NODE_MESSAGE)
-/* Datagrams that wait at once: no board sends more than its window to each of the others. */
-#define WAITING 256u
 /* Ticks until a cluster has settled: a bound on boards that never stop talking. */
 #define MAX_TICKS 10000u
 #define CLUSTER 7u
-
-typedef struct datagram {
-  /* The address that it came from; 0 for a stranger's. */
-  uint32_t from;
-  uint32_t length;
-  uint8_t bytes[DATAGRAM];
-} datagram;
-
-/* Oldest first. */
-typedef struct queue {
-  uint32_t count;
-  datagram datagrams[WAITING];
-} queue;
+/* In bytes. Each opening clears them, and some tests open a thousand clusters. */
+#define MAX_ARENAS 262144u
 
 typedef struct board {
+  /* Its host is its id until it moves. */
+  board_hardware hardware;
   uint32_t id;
-  /* Its address, which is its id until it moves; and those of the others, as it knows them. */
-  uint32_t address;
-  uint32_t routes[CLUSTER_BOARDS + 1];
   mr_node node;
   mr_kv kv;
   metalraft_machine machine;
-  mr_platform platform;
-  nor_model nor;
-  uint8_t cells[SECTOR * CLUSTER_SECTORS];
-  /* The slots are a part of the same chip, and lose their power with the log. */
-  nor_model slots_nor;
-  uint8_t slot_cells[SECTOR * CLUSTER_SLOT_SECTORS];
-  mr_flash_device slots_device;
-  mr_slots slots;
-  queue inbox;
-  /* The source of the last datagram that was taken. */
-  uint32_t source;
   mr_aead aead;
   uint32_t lives;
-  uint64_t gained;
-  uint64_t date;
 } board;
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
 static metalraft_core core;
 static board boards[CLUSTER_BOARDS];
-static uint64_t now;
-static queue held;
+static board_queue held;
 static uint32_t held_from, held_to;
 static int is_holding;
 static const char *keys;
@@ -69,7 +40,7 @@ static cluster_machine *make_machine;
 static cluster_logger *logger;
 static uint64_t *random_state;
 static uint32_t failing_id;
-static uint8_t shelf[SECTOR * CLUSTER_SECTORS];
+static uint8_t shelf[BOARD_SECTOR * CLUSTER_SECTORS];
 
 void cluster_give_up(const char *what) {
   fprintf(stderr, "%s\n", what);
@@ -81,39 +52,14 @@ static board *board_of(uint32_t id) {
   return &boards[id - 1];
 }
 
-static void put(queue *into, uint32_t from, const uint8_t *bytes, uint32_t length) {
-  if (into->count == WAITING || length > DATAGRAM) cluster_give_up("a queue is full");
-  datagram *slot = &into->datagrams[into->count++];
-  slot->from = from;
-  slot->length = length;
-  memcpy(slot->bytes, bytes, length);
-}
-
-static uint64_t tell_time(void *context) { return now + ((const board *)context)->gained; }
-
-static uint64_t tell_date(void *context) {
-  const board *own = context;
-  return own->date == 0 ? 0 : own->date + now;
+static void put(board_queue *into, uint32_t from, const uint8_t *bytes, uint32_t length) {
+  if (!board_enqueue(into, 0, from, bytes, length)) cluster_give_up("a queue is full");
 }
 
 static uint32_t random_bits(void *context) {
   const board *own = context;
   return random_state != NULL ? mr_random(random_state) : (own->id - 1) * 3 * CLUSTER_HEARTBEAT;
 }
-
-static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
-  board *own = context;
-  queue *inbox = &own->inbox;
-  if (inbox->count == 0) return 0;
-  own->source = inbox->datagrams[0].from;
-  const uint32_t length = inbox->datagrams[0].length;
-  memcpy(into, inbox->datagrams[0].bytes, length < capacity ? length : capacity);
-  inbox->count--;
-  memmove(inbox->datagrams, inbox->datagrams + 1, inbox->count * sizeof inbox->datagrams[0]);
-  return length;
-}
-
-static void note_sender(void *context, uint32_t member) { (void)context, (void)member; }
 
 /* The kind of a message of the core; 0 for a request or a response. */
 static uint32_t kind_of(const uint8_t *bytes) {
@@ -128,50 +74,24 @@ static int has_entries(const uint8_t *bytes) {
 }
 
 static void deliver(const board *own, uint32_t to, const uint8_t *bytes, uint32_t length) {
-  if (own->nor.off) return;
+  if (own->hardware.log.off) return;
   if (tap != NULL) tap(to, bytes, length);
   if (!is_holding || own->id != held_from || to != held_to) {
     uint32_t count = copies == NULL ? 1 : copies(own->id, to, bytes);
-    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->inbox, own->address, bytes, length);
+    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->hardware.inbox, own->hardware.host, bytes, length);
   } else if (has_entries(bytes)) {
-    put(&held, own->address, bytes, length);
+    put(&held, own->hardware.host, bytes, length);
   }
 }
 
-static void send_at(const board *own, uint32_t address, const uint8_t *bytes, uint32_t length) {
+static void transmit(board_hardware *from, uint32_t host, const uint8_t *bytes, uint32_t length) {
   for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) {
-    if (board_of(id)->address == address) deliver(own, id, bytes, length);
+    const board *to = board_of(id);
+    if (host == BOARD_BROADCAST ? to->id != 0 : to->hardware.host == host) deliver((const board *)from, id, bytes, length);
   }
 }
 
-static void send_to(void *context, uint32_t to, const uint8_t *bytes, uint32_t length) {
-  send_at(context, ((const board *)context)->routes[to], bytes, length);
-}
-
-static void reply(void *context, const uint8_t *bytes, uint32_t length) {
-  send_at(context, ((const board *)context)->source, bytes, length);
-}
-
-static void broadcast(void *context, uint32_t member, const uint8_t *bytes, uint32_t length) {
-  (void)member;
-  for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) {
-    if (board_of(id)->id != 0) deliver(context, id, bytes, length);
-  }
-}
-
-static uint32_t sender(void *context) {
-  const board *own = context;
-  uint32_t id = CLUSTER_BOARDS;
-  while (id > 0 && own->routes[id] != own->source) id--;
-  return id;
-}
-
-static void move(void *context, uint32_t member) {
-  board *own = context;
-  own->routes[sender(own)] = UINT32_MAX;
-  own->routes[member] = own->source;
-}
-
+/* A board starts with the first hosts of all boards, and ignores the addresses in its log. */
 static int locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
   (void)context, (void)member, (void)address, (void)length;
   return 1;
@@ -190,7 +110,7 @@ void cluster_open(void) {
       .sha256 = metalraft_module_sha256,
       .pool = (uint8_t *)pool,
       .pool_bytes = sizeof pool,
-      .arena_bytes = METALRAFT_ARENA_BYTES,
+      .arena_bytes = METALRAFT_ARENA_BYTES < MAX_ARENAS ? METALRAFT_ARENA_BYTES : MAX_ARENAS,
       .stack_bytes = METALRAFT_STACK_BYTES,
   };
   memset(boards, 0, sizeof boards);
@@ -204,7 +124,7 @@ void cluster_open(void) {
   logger = NULL;
   random_state = NULL;
   failing_id = 0;
-  now = 1;
+  board_time = 1;
   if (metalraft_core_open(&core, &options) != METALRAFT_STATUS_OK) cluster_give_up(core.fault.detail);
 }
 
@@ -232,9 +152,12 @@ static void start(board *own, uint32_t members) {
     mr_put_u32(member, i + 1);
     member[METALRAFT_MEMBER_OFFSET_ROLES] = METALRAFT_MEMBER_ROLE_VOTER;
   }
-  own->platform = (mr_platform){own,   tell_time, random_bits, receive,  note_sender,     send_to,
-                                reply, sender,    locate,      log_line, &own->nor.device, move, broadcast, tell_date};
-  for (uint32_t id = 0; id <= CLUSTER_BOARDS; id++) own->routes[id] = id;
+  board_power_on(&own->hardware);
+  own->hardware.transmit = transmit;
+  own->hardware.platform.random = random_bits;
+  own->hardware.platform.log = log_line;
+  own->hardware.platform.locate = locate;
+  for (uint32_t id = 0; id <= CLUSTER_BOARDS; id++) mr_peers_set(&own->hardware.peers, id, id, BOARD_PORT);
   own->machine = make_machine == NULL ? mr_kv_machine(&own->kv) : make_machine(own->id);
   if (keys != NULL) {
     const uint8_t seed[MR_AEAD_KEY] = {(uint8_t)own->id, (uint8_t)++own->lives};
@@ -245,59 +168,35 @@ static void start(board *own, uint32_t members) {
       .plan = plan_of(own->id),
       .machine = &own->machine,
       .aead = keys == NULL ? NULL : &own->aead,
-      .slots = own->slots.device == NULL ? NULL : &own->slots,
+      .slots = own->hardware.slots.device == NULL ? NULL : &own->hardware.slots,
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
   };
-  if (mr_node_start(&own->node, &core, &own->platform, &options) != 0 && own->id != failing_id) cluster_give_up(own->node.problem);
+  if (mr_node_start(&own->node, &core, &own->hardware.platform, &options) != 0 && own->id != failing_id) cluster_give_up(own->node.problem);
 }
 
 void cluster_start(uint32_t id, uint32_t members, uint32_t sectors) {
   board *own = board_of(id);
   own->id = id;
-  nor_init(&own->nor, own->cells, SECTOR, sectors);
+  nor_init(&own->hardware.log, own->hardware.log_cells, BOARD_SECTOR, sectors);
   start(own, members);
 }
 
 void cluster_restart(uint32_t id) {
   board *own = board_of(id);
   mr_node_stop(&own->node);
-  own->inbox.count = 0;
-  own->nor.power = 0;
-  own->nor.off = 0;
   start(own, 0);
 }
 
-void cluster_cut_power(uint32_t id, uint32_t operations) { board_of(id)->nor.power = operations; }
+void cluster_cut_power(uint32_t id, uint32_t operations) { board_of(id)->hardware.log.power = operations; }
 
-int cluster_has_power(uint32_t id) { return !board_of(id)->nor.off; }
+int cluster_has_power(uint32_t id) { return !board_of(id)->hardware.log.off; }
 
-void cluster_switch_off(uint32_t id) { board_of(id)->nor.off = 1; }
+void cluster_switch_off(uint32_t id) { board_of(id)->hardware.log.off = 1; }
 
-/* Programs the slots, or without bytes erases a sector. */
-static int change_slots(void *context, uint32_t address, const void *bytes, uint32_t length) {
-  board *own = context;
-  nor_model *nor = &own->slots_nor;
-  nor->power = own->nor.power;
-  nor->off = own->nor.off;
-  const int code = bytes == NULL ? nor->device.erase(nor, address / SECTOR) : nor->device.program(nor, address, bytes, length);
-  own->nor.power = nor->power;
-  own->nor.off = nor->off;
-  if (nor->violations > 0) cluster_give_up("a slot is programmed where it is not erased");
-  return code;
-}
+void cluster_fit_slots(uint32_t id, uint32_t sectors) { board_fit_slots(&board_of(id)->hardware, sectors); }
 
-static int erase_slots(void *context, uint32_t sector) { return change_slots(context, sector * SECTOR, NULL, 0); }
-
-void cluster_fit_slots(uint32_t id, uint32_t sectors) {
-  board *own = board_of(id);
-  nor_init(&own->slots_nor, own->slot_cells, SECTOR, sectors);
-  own->slots_device =
-      (mr_flash_device){.context = own, .sector_size = SECTOR, .sector_count = sectors, .program = change_slots, .erase = erase_slots};
-  own->slots = (mr_slots){&own->slots_device, own->slot_cells};
-}
-
-nor_model *cluster_slots(uint32_t id) { return &board_of(id)->slots_nor; }
+nor_model *cluster_slots(uint32_t id) { return &board_of(id)->hardware.slot_flash; }
 
 void cluster_limit_pool(uint32_t bytes) {
   void *left = mr_engine_allocate(bytes);
@@ -307,10 +206,10 @@ void cluster_limit_pool(uint32_t bytes) {
   mr_engine_free(left);
 }
 
-void cluster_shelve(uint32_t id) { memcpy(shelf, board_of(id)->cells, sizeof shelf); }
+void cluster_shelve(uint32_t id) { memcpy(shelf, board_of(id)->hardware.log_cells, sizeof shelf); }
 
 void cluster_unshelve(uint32_t id) {
-  memcpy(board_of(id)->cells, shelf, sizeof shelf);
+  memcpy(board_of(id)->hardware.log_cells, shelf, sizeof shelf);
   cluster_restart(id);
 }
 
@@ -323,13 +222,13 @@ void cluster_log_to(cluster_logger *with) { logger = with; }
 void cluster_remove(uint32_t id) {
   board *own = board_of(id);
   mr_node_stop(&own->node);
-  own->inbox.count = 0;
+  own->hardware.inbox.count = 0;
   own->id = 0;
 }
 
-void cluster_move(uint32_t id, uint32_t address) { board_of(id)->address = address; }
+void cluster_move(uint32_t id, uint32_t address) { board_of(id)->hardware.host = address; }
 
-uint32_t cluster_route(uint32_t from, uint32_t to) { return board_of(from)->routes[to]; }
+uint32_t cluster_route(uint32_t from, uint32_t to) { return mr_peers_find(&board_of(from)->hardware.peers, to)->host; }
 
 void cluster_aead(const char *with) { keys = with; }
 
@@ -339,7 +238,7 @@ void cluster_disturb(cluster_copies *with) { copies = with; }
 
 void cluster_run(cluster_machine *with) { make_machine = with; }
 
-void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length) { put(&board_of(to)->inbox, 0, bytes, length); }
+void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length) { put(&board_of(to)->hardware.inbox, 0, bytes, length); }
 
 mr_node *cluster_board(uint32_t id) { return &board_of(id)->node; }
 
@@ -347,13 +246,14 @@ const mr_kv *cluster_store(uint32_t id) { return &board_of(id)->kv; }
 
 /* A tick; returns whether the board has more to do at once. */
 static int tick(board *own) {
-  const int32_t wait = own->nor.off ? -1 : mr_node_tick(&own->node);
-  if (own->nor.off || (wait < 0 && own->id == failing_id)) {
-    own->inbox.count = 0;
+  const int32_t wait = own->hardware.log.off ? -1 : mr_node_tick(&own->node);
+  if (own->hardware.log.off || (wait < 0 && own->id == failing_id)) {
+    own->hardware.inbox.count = 0;
     return 0;
   }
+  if (own->hardware.slot_flash.violations > 0) cluster_give_up("a slot is programmed where it is not erased");
   if (wait < 0) cluster_give_up(own->node.problem);
-  return wait == 0 || own->inbox.count > 0;
+  return wait == 0 || own->hardware.inbox.count > 0;
 }
 
 void cluster_tick(uint32_t id) { tick(board_of(id)); }
@@ -367,15 +267,15 @@ void cluster_settle(void) {
       if (ticks++ == MAX_TICKS) cluster_give_up("the boards do not settle");
       more |= tick(&boards[i]);
     }
-    for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) more |= boards[i].inbox.count > 0;
+    for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) more |= boards[i].hardware.inbox.count > 0;
   }
 }
 
-void cluster_pass(void) { now += CLUSTER_HEARTBEAT; }
+void cluster_pass(void) { board_time += CLUSTER_HEARTBEAT; }
 
-void cluster_gain(uint32_t id, uint64_t time) { board_of(id)->gained += time; }
+void cluster_gain(uint32_t id, uint64_t time) { board_of(id)->hardware.uptime_offset += time; }
 
-void cluster_set_date(uint32_t id, uint64_t date) { board_of(id)->date = date; }
+void cluster_set_date(uint32_t id, uint64_t date) { board_of(id)->hardware.date_offset = date; }
 
 void cluster_hold_up(uint32_t from, uint32_t to) {
   held_from = from;
@@ -387,15 +287,15 @@ void cluster_mend(void) { is_holding = 0; }
 
 void cluster_let_go(uint64_t commit) {
   for (uint32_t i = 0; i < held.count; i++) {
-    const datagram *one = &held.datagrams[i];
+    const board_datagram *one = &held.datagrams[i];
     const uint64_t told = mr_get_u64(body_of(one->bytes) + METALRAFT_APPEND_OFFSET_COMMIT);
-    if (told <= commit) put(&board_of(held_to)->inbox, one->from, one->bytes, one->length);
+    if (told <= commit) put(&board_of(held_to)->hardware.inbox, one->source, one->bytes, one->length);
   }
   held.count = 0;
 }
 
 int cluster_waits(uint32_t to, uint32_t kind) {
-  const queue *inbox = &board_of(to)->inbox;
+  const board_queue *inbox = &board_of(to)->hardware.inbox;
   for (uint32_t i = 0; i < inbox->count; i++) {
     if (kind_of(inbox->datagrams[i].bytes) == kind) return 1;
   }

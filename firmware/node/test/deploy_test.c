@@ -2,23 +2,18 @@
  * Deployment among boards with a key. Board 1 is flashed with each file, and so stands for the member that deploys. All others keep the
  * image of version 1.
  *
- *   metalraft-deploy-test seeds|cuts|pools|refusals tally-1.wasm tally-2.wasm tally-3.wasm tally-large.wasm [SEEDS]
+ *   metalraft-deploy-test cuts|pools|refusals tally-1.wasm tally-2.wasm tally-3.wasm tally-large.wasm
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "bytes.h"
 #include "cluster.h"
-#include "random.h"
 #include "wasm_machine.h"
 #include "wasm_text.h"
 
 #define MEMBERS 3u
 #define JOINER 4u
-#define SEEDS 25u
-/* Datagrams that may be late at once. */
-#define LATE 32u
 /* Heartbeats for an election, a fetch and a switch without faults; and a bound on any wait. */
 #define BEATS 60u
 #define MAX_BEATS 20000u
@@ -33,24 +28,16 @@ static struct {
 
 static struct {
   uint64_t random_state;
-  int has_faults;
-  uint32_t beats;
   uint32_t boards;
-  /* The board that stays off, and the image of board 1. A start of the former gives it that image too. */
-  uint32_t off;
+  /* The image of board 1, and another board that gets this image when it starts. */
+  uint32_t flashed;
   unsigned image;
   uint32_t acknowledged;
   uint64_t switch_indexes[4];
-  struct {
-    uint32_t to, length;
-    uint8_t bytes[MR_AEAD_BYTES + MR_NODE_MESSAGE];
-  } late[LATE];
 } world;
 
 static mr_wasm_machine machines[CLUSTER_BOARDS + 1];
 static unsigned long run_number, cuts;
-
-static uint32_t below(uint32_t count) { return mr_random(&world.random_state) % count; }
 
 static void expect(int holds, const char *flaw) {
   if (holds) return;
@@ -70,28 +57,10 @@ static int32_t watched_apply(void *context, uint64_t index, const uint8_t *entry
 }
 
 static metalraft_machine machine_of(uint32_t id) {
-  const unsigned image = id == 1 || id == world.off ? world.image : V1;
+  const unsigned image = id == 1 || id == world.flashed ? world.image : V1;
   metalraft_machine machine = *mr_wasm_machine_init(&machines[id], files[image].bytes, files[image].length);
   machine.apply = watched_apply;
   return machine;
-}
-
-static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *bytes) {
-  const uint32_t drawn = below(100);
-  (void)from, (void)to, (void)bytes;
-  return drawn < 15 ? 0 : drawn < 30 ? 2 : 1;
-}
-
-/* Holds some datagrams back, each until another one takes its place. A copy may have arrived before. */
-static void delay(uint32_t to, const uint8_t *bytes, uint32_t length) {
-  const uint32_t slot = below(3 * LATE);
-  if (slot >= LATE) return;
-  if (world.late[slot].to != 0 && world.late[slot].to <= world.boards) {
-    cluster_throw_in(world.late[slot].to, world.late[slot].bytes, world.late[slot].length);
-  }
-  world.late[slot].to = to;
-  world.late[slot].length = length;
-  memcpy(world.late[slot].bytes, bytes, length);
 }
 
 static void ignore_line(uint32_t id, const char *line) { (void)id, (void)line; }
@@ -118,15 +87,10 @@ static uint32_t ask(uint32_t id, const char *line) {
 
 /* One heartbeat. A board that has lost its power starts again, and must find its machine by itself. */
 static void beat(void) {
-  if (world.has_faults) {
-    if (below(2) == 0) add_two(1 + below(MEMBERS));
-    if (below(25) == 0) cluster_cut_power(1 + below(world.boards), 1 + below(30));
-    for (uint32_t ticks = below(6); ticks > 0; ticks--) cluster_tick(1 + below(world.boards));
-  }
-  if (!world.has_faults || ++world.beats % 2 == 0) cluster_settle();
+  cluster_settle();
   cluster_pass();
   for (uint32_t id = 1; id <= world.boards; id++) {
-    if (cluster_has_power(id) || id == world.off) continue;
+    if (cluster_has_power(id)) continue;
     cuts++;
     cluster_restart(id);
     expect(!cluster_board(id)->deployment.is_stalled, "a power cut has left a board without its machine");
@@ -187,8 +151,6 @@ static void deploy(unsigned file) {
   announce(file);
 }
 
-static void switch_off(uint32_t id) { cluster_switch_off(world.off = id); }
-
 /* Board 3 has slots of so many sectors. */
 static void open_cluster(uint32_t sectors) {
   memset(&world, 0, sizeof world);
@@ -225,35 +187,6 @@ static int has_joiner(void) {
   return cluster_board(JOINER)->core.state->members == JOINER;
 }
 
-/* A deployment is replaced while a board is off. Two switches follow, and a board joins with version 1. */
-static void run_seed(void) {
-  open_cluster(CLUSTER_SLOT_SECTORS);
-  cluster_draw_from(&world.random_state);
-  cluster_disturb(copies);
-  cluster_listen(delay);
-  world.has_faults = 1;
-  switch_off(3);
-  deploy(LARGE);
-  pass(below(40));
-  deploy(V2);
-  pass(below(1500));
-  expect(runs(1, V1) && runs(2, V1), "the switch has not waited for a board");
-  world.off = 0;
-  AWAIT(all_run(V2));
-  deploy(V3);
-  pass(below(40));
-  world.boards = JOINER;
-  cluster_start(JOINER, 0, CLUSTER_SECTORS);
-  AWAIT(has_joiner());
-  AWAIT(all_run(V3));
-  world.has_faults = 0;
-  cluster_disturb(NULL);
-  cluster_listen(NULL);
-  for (uint32_t id = 1; id <= JOINER; id++) cluster_cut_power(id, 0);
-  pass(BEATS);
-  close_cluster(V3);
-}
-
 /* Two deployments, with a power cut in one operation of flash. Returns whether there were so many. */
 static int run_cut(int cuts_all, uint32_t operation) {
   const unsigned long before = cuts;
@@ -282,7 +215,7 @@ static void run_refusals(void) {
   deploy(V2);
   expect_state(3, MR_DEPLOY_NEEDS_FLASHING, "a board without slots is awaited");
   expect(all_run(V1), "the switch has not waited");
-  world.off = 3;
+  world.flashed = 3;
   cluster_restart(3);
   close_cluster(V2);
 
@@ -325,10 +258,29 @@ static void run_young_log(void) {
   deploy(V3);
   AWAIT(all_run(V3));
   expect(leader()->core.state->first == 1, "the log is not young");
-  world.off = world.boards = JOINER;
+  world.flashed = world.boards = JOINER;
   cluster_start(JOINER, 0, CLUSTER_SECTORS);
   AWAIT(has_joiner());
   expect_state(JOINER, MR_DEPLOY_IDLE, "a board joins a young log with the latest file");
+  close_cluster(V3);
+}
+
+static void flash_members(unsigned file) {
+  world.image = file;
+  for (world.flashed = MEMBERS; world.flashed > 0; world.flashed--) cluster_restart(world.flashed);
+}
+
+/* No member has the running file any more, so the switch must not wait until a learner has fetched it. */
+static void run_flashing(void) {
+  open_cluster(CLUSTER_SLOT_SECTORS);
+  flash_members(V2);
+  AWAIT(all_run(V2));
+  AWAIT(mr_node_add(leader(), JOINER, "", 1) == METALRAFT_STATUS_OK);
+  pass(2);
+  flash_members(V3);
+  world.boards = JOINER;
+  cluster_start(JOINER, 0, CLUSTER_SECTORS);
+  expect_state(JOINER, MR_DEPLOY_IDLE, "a board is added while the others are flashed");
   close_cluster(V3);
 }
 
@@ -424,13 +376,9 @@ static void run_pools(unsigned file, unsigned other) {
 }
 
 int main(int count, char **arguments) {
-  expect(count >= 2 + FILES, "usage: metalraft-deploy-test seeds|cuts|pools|refusals V1 V2 V3 LARGE [SEEDS]");
-  const unsigned long seeds = count > 2 + FILES ? strtoul(arguments[2 + FILES], NULL, 10) : SEEDS;
+  expect(count >= 2 + FILES, "usage: metalraft-deploy-test cuts|pools|refusals V1 V2 V3 LARGE");
   for (unsigned file = 0; file < FILES; file++) load(file, arguments[2 + file]);
-  if (strcmp(arguments[1], "seeds") == 0) {
-    for (run_number = 1; run_number <= seeds; run_number++) run_seed();
-    printf("%lu seeds, %lu power cuts\n", seeds, cuts);
-  } else if (strcmp(arguments[1], "cuts") == 0) {
+  if (strcmp(arguments[1], "cuts") == 0) {
     for (int cuts_all = 0; cuts_all <= 1; cuts_all++) {
       for (run_number = 1; run_cut(cuts_all, (uint32_t)run_number);) run_number++;
     }
@@ -444,6 +392,7 @@ int main(int count, char **arguments) {
   } else {
     run_refusals();
     run_young_log();
+    run_flashing();
     run_stalls();
   }
   return 0;

@@ -17,10 +17,10 @@ function(metalraft_port)
     target_compile_options(${library} PRIVATE -O2 -fno-sanitize=all)
   endforeach()
   # Nor are the core, the digests and the bench. They keep the checks of addresses, and guide nothing.
-  set_property(SOURCE ${CMAKE_BINARY_DIR}/compiled_module_0.c base/sha256.c base/crc32c.c node/test/cluster.c flash/test/nor_model.c
-    TARGET_DIRECTORY metalraft mr_base APPEND PROPERTY COMPILE_OPTIONS -O2 -fno-sanitize=undefined,fuzzer-no-link)
+  set_property(SOURCE ${CMAKE_BINARY_DIR}/compiled_module_0.c base/sha256.c base/crc32c.c node/test/board.c node/test/cluster.c
+    flash/test/nor_model.c TARGET_DIRECTORY metalraft mr_base APPEND PROPERTY COMPILE_OPTIONS -O2 -fno-sanitize=undefined,fuzzer-no-link)
   target_link_libraries(vmlib PUBLIC pthread m)
-  add_library(fuzz_support STATIC ports/fuzz/support.c node/test/cluster.c flash/test/nor_model.c)
+  add_library(fuzz_support STATIC ports/fuzz/support.c node/test/board.c node/test/cluster.c flash/test/nor_model.c)
   target_include_directories(fuzz_support PUBLIC flash/test node/test node/machine)
   target_compile_options(fuzz_support PUBLIC -Wall -Wextra -Werror -pedantic)
   target_link_libraries(fuzz_support PUBLIC mr_node metalraft)

@@ -37,6 +37,11 @@ const ABOUT_REPLICAS =
   "The lines that begin with `limit` count how often a run has met a documented limit. " +
   "Counters that stayed at 0 are left out.";
 
+const ABOUT_BOARDS =
+  "The workers share 30 minutes. Each seed runs five simulated boards under WAMR, whose operator changes the members " +
+  "and the machine while power and network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules, " +
+  "and what the world leaves out. The counts are sums over all seeds.";
+
 /** The runs that are checked against the specification. */
 const TRACES = [
   "--seed 7 --nodes 3 --steps 400",
@@ -104,6 +109,15 @@ export const PIECES = [
       const flags = `--host --replicas --campaign --minutes ${60 / Number(jobs)} --verbose --jobs ${jobs}`.split(" ");
       const report = await run("replicas", [CLI, "sim", ...flags, "--seed", "1", "--out", `${scratch}/failures`]);
       return `${ABOUT_REPLICAS}\n\n${block(report.replace(/^ {2}.* 0\n/gm, ""))}`;
+    },
+  },
+  {
+    name: "boards",
+    title: "A campaign of boards",
+    isOfCore: false,
+    produce: async ({ jobs, run }) => {
+      const flags = `--seed 1 --minutes ${30 / Number(jobs)} --jobs ${jobs}`.split(" ");
+      return `${ABOUT_BOARDS}\n\n${block(await run("boards", ["host/tools/run.mjs", "sim-boards", ...flags]))}`;
     },
   },
   {

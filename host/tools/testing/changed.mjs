@@ -27,7 +27,10 @@ export const AREAS = [
   [/^(host\/cli\/(init|bundle)|sim\/simulate\/|docs\/examples\/)/, "runtimes"],
   [/^(host\/handler\/|docs\/guide\/embedding)/, "frameworks"],
   [/^(host\/deploy|host\/(cli|server)\/pod)\//, "kubernetes"],
-  [/^firmware\/.*(?<!\.md)$|^host\/tools\/firmware/, "firmware-c fuzz-targets upgrade tests/host/kv tests/host/cli"],
+  [
+    /^firmware\/.*(?<!\.md)$|^host\/tools\/firmware/,
+    "boards firmware-c fuzz-targets upgrade tests/host/kv tests/host/cli",
+  ],
   [
     /^(firmware|host\/(cli\/)?boards|host\/(wasm-|cli\/)machine)\/.*(?<!\.md)$/,
     "guide tests/firmware tests/e2e/boards",

@@ -253,6 +253,7 @@ async function checkSpecification() {
 /** How many seeds the campaigns run. The core's largest number reaches every rare path. */
 const CAMPAIGN_RUNS = { long: 150, all: 6000 };
 const REPLICA_RUNS = { long: 52, all: 400 };
+const BOARD_RUNS = { long: 150, all: 1000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
 
@@ -411,6 +412,17 @@ export const PARTS = [
     // On Node 20, its runs of SQLite need better-sqlite3.
     missing: runtimesAreMissing,
     run: (tier) => runCampaign(tier, REPLICA_RUNS, "--host", "--replicas"),
+  },
+  {
+    name: "boards",
+    tier: "long",
+    title: "fixed seeds of the boards' world",
+    cores: 2,
+    after: ["firmware"],
+    needs: "wamr",
+    missing: async () => firmwareIsMissing(await boardImages()),
+    run: (tier) =>
+      passes("host/tools/run.mjs", "sim-boards", "--runs", `${BOARD_RUNS[tier === "all" ? tier : "long"]}`)(tier, []),
   },
   {
     name: "frameworks",

@@ -65,6 +65,13 @@ export const CI_LIST = {
   wamr: 100,
   "tests/contract/": 100,
   "tests/e2e/boards/wamr-door.test.ts": 60,
+  // The C host
+  boards: 60,
+  "firmware-c": 50,
+  "tests/firmware/in-process.test.ts": 60,
+  "tests/firmware/stories.test.ts": 10,
+  "tests/firmware/stack.test.ts": 20,
+  "tests/e2e/boards/limits.test.ts": 25,
 };
 
 /** The files of vitest's main suite that run only from the long tier on. */

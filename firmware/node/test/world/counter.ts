@@ -1,0 +1,35 @@
+// The world's typed machine. host/tools/firmware/board-world.mjs builds its versions, by changing VERSION and adding `migrate`.
+import { NEVER, now } from "metalraft/machine";
+
+const VERSION = 1;
+const cells = new StaticArray<u32>(100 * VERSION);
+let count: u32 = 0;
+let alarm: i64 = NEVER;
+let migrations: u32 = 0;
+
+export function add(tag: u32, /** @maxBytes 255 */ padding: string): u32 {
+  cells[tag % cells.length] += VERSION;
+  count++;
+  assert(tag % 16 != 0, "this tag is refused");
+  if (alarm == NEVER) alarm = now() + 2000;
+  return count;
+}
+
+export function ring(): void {
+  alarm = NEVER;
+}
+
+/** @due ring */
+export function ringsAt(): i64 {
+  return alarm;
+}
+
+/** @query */
+export function total(): u32 {
+  return count;
+}
+
+/** @query */
+export function migrated(): u32 {
+  return migrations;
+}
