@@ -48,6 +48,8 @@ export interface ReplicaData {
   readonly progress?: ProgressFile | undefined;
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
+  /** Throws if another process has taken over the directory. */
+  readonly expectOwner?: () => void;
   /** Called last when the replica stops. */
   release?(): void;
 }

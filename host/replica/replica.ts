@@ -78,6 +78,7 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
     };
     const open = () => machine.openStore(environment);
     store = await (machine.isDurable === true ? open() : watchInitial(machine, parts, open, false));
+    fence(store, parts);
     const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
     await checkRecoveredStore(parts.record, storedIndex);
     expectOwnMigrations(machine, store, parts);
@@ -86,6 +87,16 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
     throw error;
   }
+}
+
+/** Keeps a process that has lost its data directory from applying entries again. `sqliteStore` checks that itself. */
+function fence({ durability }: StateStore, { expectOwner }: ReplicaParts): void {
+  if (durability === undefined || durability.isolation !== undefined || expectOwner === undefined) return;
+  const transaction = durability.transaction.bind(durability);
+  durability.transaction = (index, apply, kind) => {
+    expectOwner();
+    return transaction(index, apply, kind);
+  };
 }
 
 /** What a start finds on the disk. */

@@ -51,6 +51,7 @@ export async function openDataDirectory(
         await checked.makeFolder(`${directory}/machine`);
         return `${directory}/machine`;
       },
+      expectOwner: () => lock.expectHeld?.(),
       release: () => lock.release(),
     };
   } catch (error) {

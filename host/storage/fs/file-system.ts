@@ -33,6 +33,8 @@ export interface DirectoryLock {
   /** Resolves when the next owner of the directory is sure to find what was durable before the call. Rejects if the directory
    * may already belong to another one. If this method is missing, ownership cannot be lost. */
   confirm?(): Promise<void>;
+  /** Throws if the directory was lost, as during a pause of this process. It is cheap while there was no pause. */
+  expectHeld?(): void;
   /** Resolves when another owner has taken over the directory. */
   readonly lost?: Promise<Error>;
 }

@@ -62,6 +62,11 @@ export class Lease implements DirectoryLock {
     while (performance.now() - this.#proven > PROVEN_MS) await this.#beat();
   }
 
+  expectHeld(): void {
+    const mayBeLost = !this.#released && performance.now() - this.#proven > PROVEN_MS;
+    if (mayBeLost && this.#inodeNow() !== this.#inode) throw this.#failed(undefined);
+  }
+
   /** The inode of the lock file; undefined if there is none. */
   #inodeNow(): number | undefined {
     try {
