@@ -320,24 +320,30 @@ export class Roster<Program> {
   }
 
   /** Sends storage ids to a peer, and resolves with its description; undefined without a response. */
-  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<Program> | undefined> {
-    const { electionTimeout, node, signal } = this.#context;
+  async #request(peer: NodeId, storages: Storages): Promise<Description<Program> | undefined> {
+    const { electionTimeout, node, runtime, signal } = this.#context;
     if (signal.aborted) return undefined;
     const mayBeMute = this.#options.mayBeMute?.(peer) === true;
     const controller = new AbortController();
-    const limits = { timeout: electionTimeout / (mayBeMute ? MAX_SILENT_REQUESTS : 1), signal: controller.signal };
+    // The attempts end together, so a distant peer has a whole election timeout for the first one.
+    const attempt = async (_: unknown, number: number) => {
+      const delay = (number * electionTimeout) / MAX_SILENT_REQUESTS;
+      if (delay > 0) await sleep(runtime, delay, controller.signal);
+      const limits = { timeout: electionTimeout - delay, signal: controller.signal };
+      return node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
+    };
     this.#asking.set(peer, controller);
     try {
-      const response = await node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
+      const response = await Promise.race(Array.from({ length: mayBeMute ? MAX_SILENT_REQUESTS : 1 }, attempt));
       const found = decodeData(response) as Description<Program>;
       return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";
       const isSilent = mayBeMute && reason === "timeout";
-      if (isSilent && attempt < MAX_SILENT_REQUESTS) return await this.#request(peer, storages, attempt + 1);
       if (isSilent || reason === "unsupported") this.#mute.add(peer);
       return undefined;
     } finally {
+      controller.abort();
       this.#asking.delete(peer);
     }
   }
