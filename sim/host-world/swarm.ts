@@ -5,6 +5,7 @@ import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "./kernel/faults.js";
 import { drawReplicaSwarm } from "./ledger/settings.js";
+import { drawLine, drawTransferSwarm } from "./links/settings.js";
 import { drawServerSwarm } from "./servers/swarm.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 
@@ -41,6 +42,10 @@ const HOSTS_OF_GROUPS = [2, 3, 3, 3, 3, 5];
 const ROT_FACTORS = [1, 3, 10];
 /** One run in this many, of each kind of world, has shortages of file descriptors. */
 const EMFILE_RUNS = 5;
+/** One run in this many, of each kind of world, has slow links. */
+const SLOW_RUNS = 17;
+/** One run of replicas in this many measures large transfers, which takes as long as ten others. */
+const TRANSFER_RUNS = 101;
 const KEYS = [1, 6, 6, 12];
 /** Mixed into the seed, so that the settings get other random numbers than the world itself. */
 const SALT = 0x2f0b4a91;
@@ -48,16 +53,24 @@ const SALT = 0x2f0b4a91;
 /** A capacity whose log outlasts its snapshots, so a new replica replays it or copies a state, without a snapshot. */
 const LONG_LOG = { ...HOST_CAPACITY, keepEntries: 10_000 };
 
+const drawLedgerSwarm = withRareLimits((seed) => ({
+  ...drawReplicaSwarm(seed),
+  capacity: seed % 4 < 2 ? LONG_LOG : HOST_CAPACITY,
+}));
+
 /** For each kind of campaign, the function that draws a run's settings from its seed. */
 export const SWARMS = {
-  all: withEmfile(drawHostSwarm),
-  servers: withEmfile(drawServerSwarm),
-  replicas: withEmfile((seed) => ({ ...drawReplicaSwarm(seed), capacity: seed % 4 < 2 ? LONG_LOG : HOST_CAPACITY })),
+  all: withRareLimits(drawHostSwarm),
+  servers: withRareLimits(drawServerSwarm),
+  replicas: (seed: number): Partial<HostSettings> =>
+    seed % TRANSFER_RUNS === TRANSFER_RUNS - 1 ? drawTransferSwarm(seed) : drawLedgerSwarm(seed),
 } as const;
 
-function withEmfile(draw: (seed: number) => Partial<HostSettings>): typeof draw {
+function withRareLimits(draw: (seed: number) => Partial<HostSettings>): typeof draw {
   return (seed) => {
-    const drawn = draw(seed);
+    const usual = draw(seed);
+    const { electionTimeout } = usual.capacity ?? HOST_CAPACITY;
+    const drawn = seed % SLOW_RUNS === SLOW_RUNS - 1 ? { ...usual, line: drawLine(seed, electionTimeout) } : usual;
     return seed % EMFILE_RUNS === 0 ? { ...drawn, faults: new Map(drawn.faults).set("emfile", 1) } : drawn;
   };
 }

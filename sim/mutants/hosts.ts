@@ -2,6 +2,7 @@
 
 import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
+import { LINK_MUTANTS } from "./hosts/links.js";
 import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { OUTBOX_MUTANTS } from "./hosts/outbox.js";
@@ -30,6 +31,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...SQLITE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...COPY_MUTANTS,
+  ...LINK_MUTANTS,
   ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,

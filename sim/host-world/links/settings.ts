@@ -40,3 +40,10 @@ export function drawTransferSwarm(seed: number): TransferSettings {
   const random = new Random(new Random(seed).next());
   return transferSettings(seed, random.pick([1, 2, 5, 10, 50]), random.pick([10, 80, 150, 300, 500]), random.oneIn(2));
 }
+
+/** Draws slow links for a world with random faults. */
+export function drawLine(seed: number, electionTimeout: number): LineSettings {
+  const random = new Random(new Random(seed).next());
+  const roundTrip = Math.round(electionTimeout * random.pick([0.05, 0.15, 0.3]));
+  return { bytesPerMs: random.pick([250, 1250]), roundTrip, queueBytes: random.pick([16 << 10, 1 << 20]) };
+}

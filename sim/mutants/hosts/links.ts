@@ -1,0 +1,30 @@
+/** Mutants that take a slow link for a dead one. */
+
+import type { HostMutant } from "../mutant.js";
+
+const DOWNLOAD = "host/transport/requests/download.ts";
+const TRANSFER = "host/replica/copying/state-transfer.ts";
+
+// biome-ignore format: a table
+const ROWS = [
+  ["forwarding-has-a-fixed-deadline", "A forwarded command may take as long as it advances.",
+    "host/replica/calls/forwarding.ts", "{ probeInterval: this", "{ timeout: this"],
+  ["late-fragments-are-fetched-again", "A fragment is fetched again only when a probe has overtaken it.",
+    DOWNLOAD, "fetch(this.bytes - this.#probeBytes);", "this.#fetchLost();"],
+  ["window-ignores-the-link", "A transfer leaves room for heartbeats.",
+    DOWNLOAD, "Math.min(this.#window, maxWindow)", "maxWindow"],
+  ["copy-waits-after-each-piece", "On a slow link, one response carries many pieces of a state.",
+    TRANSFER, "if (!wantsBatch) return next.value;", "if (bytes === 0) return next.value;"],
+  ["join-ignores-the-round-trip", "A distant leader gets the time that a change needs.",
+    "host/member/context.ts", "ROUND_TRIPS_OF_A_CHANGE = 4", "ROUND_TRIPS_OF_A_CHANGE = 0"],
+] as const;
+
+export const LINK_MUTANTS: readonly HostMutant[] = ROWS.map(([name, rule, file, text, instead]) => ({
+  name: `link-${name}`,
+  rule,
+  file,
+  text,
+  instead,
+  replicas: true,
+  tests: ["tests/sim/host-world/transfers.test.ts"],
+}));
