@@ -1,9 +1,10 @@
 /** Files with certificates and keys: valid sets, and the errors for all others. */
 
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { KeyFile } from "../../../host/transport/udp/aead/keys.js";
 import { TestAuthority } from "./certificates.js";
 
 const PKCS8 = { type: "pkcs8", format: "pem" } as const;
@@ -72,4 +73,36 @@ test("looks at the files every second while nothing connects, until it is stoppe
   rmSync(cert);
   vi.advanceTimersByTime(3000);
   expect(notices).toHaveLength(3);
+});
+
+test("loads a renewed certificate once it is valid, and reports the wait once", () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const authority = new TestAuthority();
+  const notices: string[] = [];
+  authority.credentials(1, (notice) => notices.push(notice)).start();
+  const now = Date.now();
+  // The issuer backdates by an hour.
+  vi.setSystemTime(now + 3_605_000);
+  authority.renew();
+  vi.setSystemTime(now);
+  vi.advanceTimersByTime(10_000);
+  expect(notices).toEqual([expect.stringContaining("is valid from"), expect.stringContaining("use the new files")]);
+});
+
+test("reads a refused key file again, although its time has not changed", () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { key: file } = new TestAuthority().files(1);
+  const refusals: boolean[] = [];
+  writeFileSync(file, "01".repeat(32));
+  const keys = new KeyFile(file, (_, isRefused) => refusals.push(isRefused));
+  const inUse = ["", "", "02".repeat(32)].map((text) => {
+    writeFileSync(file, text);
+    utimesSync(file, 1000, 1000);
+    vi.advanceTimersByTime(1000);
+    return keys.current[0]?.bytes[0];
+  });
+  expect(inUse).toEqual([1, 1, 2]);
+  expect(refusals).toEqual([true, false]);
 });

@@ -8,6 +8,7 @@ import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
 import { MemberRole, Role, StatusCode } from "../../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import type { NodeContext } from "../../../../host/node/context.js";
+import { StoppedError } from "../../../../host/node/errors.js";
 import { PromiseMonitor } from "../../../../host/node/monitors/promise-monitor.js";
 import { Snapshots } from "../../../../host/node/snapshot/snapshots.js";
 import { MemorySnapshotStore } from "../../../../host/storage/snapshot/memory.js";
@@ -172,4 +173,40 @@ it("what could not be removed goes with the next that is not needed, once", asyn
     expect(removed).toEqual([5]);
   }
   expect(await store.open()).toEqual([9, 7]);
+});
+
+it.each([
+  ["own", "arrival"],
+  ["arrival", "own"],
+  ["arrival", "arrival"],
+] as const)("a failed snapshot (%s) leaves one of its index that is not installed yet (%s)", async (failing, other) => {
+  const { begin, core, notices, store } = made();
+  const succeed = await begin[other]();
+  (await begin[failing]())(new Error("the disk is full"));
+  await until(() => notices.length > 0);
+  await new Promise(setImmediate);
+  succeed();
+  expect(await store.open()).toEqual([5]);
+  await until(() => core.snapshotIndex === 5);
+});
+
+it("removals run one after the other, each once, and closing waits for them", async () => {
+  const { begin, core, snapshots, store } = made();
+  const calls: string[] = [];
+  let isSlow = true;
+  store.remove = async (index) => {
+    calls.push(`remove ${index}`);
+    await until(() => !isSlow);
+    calls.push("removed");
+  };
+  store.close = async () => void calls.push("close");
+  snapshots.recovered(undefined, [1, 2], 0);
+  for (const index of [5, 6]) {
+    core.applied = index;
+    (await begin.arrival())();
+    await until(() => core.snapshotIndex === index);
+  }
+  isSlow = false;
+  await snapshots.close(new StoppedError());
+  expect(calls).toEqual(["remove 1", "removed", "remove 2", "removed", "close"]);
 });

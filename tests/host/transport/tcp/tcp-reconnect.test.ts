@@ -26,6 +26,19 @@ afterEach(async () => {
 });
 
 describe("reconnecting", () => {
+  it("keeps its connection to a node at the address of a dead peer, and finds that peer if it returns", async () => {
+    const [a, successor] = [await startNode(1), await startNode(4)];
+    const { address } = successor.transport;
+    a.transport.addPeer(3, address);
+    await a.recorder.heard("refused");
+    await link(a, 4, address);
+    await a.recorder.heard("refused", a.recorder.of("refused").length + 10);
+    expect([a.transport.connected, a.transport.stats.reconnects]).toEqual([[4], 0]);
+    await successor.transport.stop();
+    await startNode(3, { port: portOf(address) });
+    await a.recorder.until(() => a.transport.connected.includes(3));
+  });
+
   it("finds a peer again that restarts on the same port", async () => {
     const [a, b] = [await startNode(1), await startNode(2)];
     await link(a, 2, b.transport.address);
