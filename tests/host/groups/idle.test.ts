@@ -63,11 +63,11 @@ test("a learner that starts again gets its state, and then all are silent", asyn
 
 test("a new node that gets a snapshot first starts again after a power failure", async () => {
   for (const id of [1, 2]) await add(id, 3);
-  for (let i = 0; i < 100; i++) await cluster.write(1, 3, "early");
+  for (let i = 0; i < 100; i++) await cluster.write(1, 3, "a");
   await add(3, 3);
   vi.spyOn(cluster.member(3).wal, "sync").mockReturnValue();
   // The leader sends each new snapshot without waiting for a reply.
-  for (let i = 0; i < 20; i++) await cluster.write(1, 3, "late");
+  for (let i = 0; i < 20; i++) await cluster.write(1, 3, "b");
   await cluster.idle(100);
   await cluster.crash(3);
   await cluster.start(3);
