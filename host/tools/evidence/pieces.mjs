@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { summarizeMutants } from "./mutant-summary.mjs";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 export const DIRECTORY = "docs/evidence";
@@ -69,7 +70,7 @@ export const PIECES = [
     name: "mutants",
     title: "The mutants of the core",
     isOfCore: true,
-    produce: ({ jobs, run }) => run("mutants", [MUTANTS, "--core", "--jobs", jobs]),
+    produce: async ({ jobs, run }) => summarizeMutants(await run("mutants", [MUTANTS, "--core", "--jobs", jobs])),
   },
   {
     name: "model-check",
@@ -124,7 +125,7 @@ export const PIECES = [
     name: "host-mutants",
     title: "The mutants of the hosts",
     isOfCore: false,
-    produce: ({ jobs, run }) => run("host-mutants", [MUTANTS, "--host", "--jobs", jobs]),
+    produce: async ({ jobs, run }) => summarizeMutants(await run("host-mutants", [MUTANTS, "--host", "--jobs", jobs])),
   },
 ];
 
