@@ -67,12 +67,12 @@ test("a new node that gets a snapshot first starts again after a power failure",
   await add(3, 3);
   vi.spyOn(cluster.member(3).wal, "sync").mockReturnValue();
   // The leader sends each new snapshot without waiting for a reply.
-  for (let i = 0; i < 20; i++) await cluster.write(1, 3, "b");
+  await cluster.leader(3)?.snapshot();
   await cluster.idle(100);
   await cluster.crash(3);
   await cluster.start(3);
   await add(3, 3);
-  await cluster.soon(() => cluster.applied(3).every((commands) => commands.length === 120));
+  await cluster.soon(() => cluster.applied(3).every((commands) => commands.length === 100));
   expect(cluster.member(3).machines.get(3)?.restored).toBe(1);
 });
 
