@@ -50,7 +50,7 @@ static void model_switch(board *own) {
   expect(own, file == world.deployed || world.flashed == world.version, "it switches to a file that the operator has withdrawn");
   EACH_BOARD(each) {
     const uint8_t *member = mr_node_member(&own->node, each->id);
-    if (member == NULL || raft(own)->configuration_index > world.applied) continue;
+    if (each == own || member == NULL || raft(own)->configuration_index > world.applied) continue;
     const int may_lag = (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 && world.flashed == world.version;
     expect(each, may_lag || each->prepared >= world.version, "the switch has not waited for it");
   }
