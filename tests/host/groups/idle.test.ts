@@ -62,12 +62,17 @@ test("a learner that starts again gets its state, and then all are silent", asyn
 });
 
 test("a new node that gets a snapshot first starts again after a power failure", async () => {
+  const chunks: Uint8Array[] = [];
+  cluster.network.filter = (_from, _to, bytes) => {
+    if (bytes[abi.Header.kind] === abi.MessageKind.INSTALL_SNAPSHOT) chunks[0] = bytes.slice();
+    return true;
+  };
   for (const id of [1, 2]) await add(id, 3);
   for (let i = 0; i < 100; i++) await cluster.write(1, 3, "a");
   await add(3, 3);
   vi.spyOn(cluster.member(3).wal, "sync").mockReturnValue();
-  // The leader sends each new snapshot without waiting for a reply.
-  await cluster.leader(3)?.snapshot();
+  expect(chunks).toHaveLength(1);
+  for (const chunk of chunks) cluster.member(3).transport.events?.message(chunk);
   await cluster.idle(100);
   await cluster.crash(3);
   await cluster.start(3);
