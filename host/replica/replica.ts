@@ -195,6 +195,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
       activationFailure: () => guards.upgrades.failureSummary,
+      describeOutage: () => guards.monitor.describeOutage(),
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
       onChange: () => this.outboxes.wake(),
       monitor: this.operations.calls,

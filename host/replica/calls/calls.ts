@@ -19,7 +19,7 @@ type ByName<Value> = Readonly<Record<string, Value>>;
 export interface CallsOptions
   extends Omit<SchedulerOptions, "handlers" | "counts">,
     Pick<HandlerMonitorOptions, "onThrow">,
-    Pick<QueriesOptions, "replayEnd" | "onError" | "hasSynced" | "activationFailure"> {
+    Pick<QueriesOptions, "replayEnd" | "onError" | "hasSynced" | "activationFailure" | "describeOutage"> {
   readonly machine: Machine;
   /** Counts calls for the metrics. */
   readonly monitor: {

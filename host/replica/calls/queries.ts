@@ -86,6 +86,8 @@ export interface QueriesOptions {
   hasSynced(): boolean;
   /** Why the program's version cannot be activated, if it cannot. See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
+  /** The end of an expired call's message. See `PeerMonitor.describeOutage`. */
+  describeOutage(): string;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
   readonly handlers: HandlerMonitor;
@@ -126,7 +128,10 @@ export class QueryRunner {
         const input = encodeData(value);
         const admission = this.#options.limits.admit(options, input.length + (caller?.length ?? 0), (reason, cause) =>
           this.#settle(pending, {
-            error: new NotAppliedError(`${reason}, and ${subject} has no result: ${pending.obstacle}`, cause),
+            error: new NotAppliedError(
+              `${reason}, and ${subject} has no result: ${pending.obstacle}${this.#options.describeOutage()}`,
+              cause,
+            ),
           }),
         );
         const pending: Pending = {

@@ -64,6 +64,8 @@ export interface SubmitterOptions {
   readonly limits: CallLimits;
   /** Why the program's version cannot be activated, if it cannot. See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
+  /** The end of an expired call's message. See `PeerMonitor.describeOutage`. */
+  describeOutage(): string;
   readonly runtime: MemberRuntime;
 }
 
@@ -346,9 +348,10 @@ export class Submitter implements SessionClient {
   readonly #expire = (pending: Pending, reason: string, options: ErrorOptions | undefined): void => {
     const command = `command "${pending.name}"`;
     const hint = this.#parked.has(pending) ? "not all members have it yet" : "no leader has taken it";
+    const outage = this.#options.describeOutage();
     const error = pending.isSent
-      ? new OutcomeUnknownError(`${reason}: ${command} may or may not take effect`, options)
-      : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}`, options);
+      ? new OutcomeUnknownError(`${reason}: ${command} may or may not take effect${outage}`, options)
+      : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}${outage}`, options);
     this.#settle(pending, { error });
     this.wake();
   };

@@ -8,7 +8,7 @@ import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { ProgramContext } from "../context.js";
+import { nameMembers, type ProgramContext } from "../context.js";
 import type { MachineVersion } from "../state/versions.js";
 import type { OutcomeRange, Poll, PollResponse, ProgramStatus } from "./peer-status.js";
 
@@ -66,6 +66,20 @@ export class PeerMonitor {
   statuses(): [NodeId, ProgramStatus | undefined][] {
     const { id, peers } = this.#context;
     return [id, ...peers()].map((each) => [each, each === id ? this.#options.ownStatus() : this.#statuses.get(each)]);
+  }
+
+  /**
+   * A sentence to append to a call's error, which names the peers that do not respond; "" while a leader does. It has
+   * no addresses, because browsers get these errors too.
+   */
+  describeOutage(): string {
+    const { id, node, peers, transport } = this.#context;
+    // Until this member is admitted, only its connections show who is there.
+    const connected = transport.isOpen ? [] : (transport.connectedPeers() ?? []);
+    const silent = peers().filter((peer) => !this.#statuses.has(peer) && !connected.includes(peer));
+    const { leader } = node.status;
+    if (silent.length === 0 || (leader !== 0 && !silent.includes(leader))) return "";
+    return `. A leader needs a majority, and member ${id} cannot reach ${nameMembers(silent)}`;
   }
 
   /** Polls all peers once in each election timeout, until the replica stops. */

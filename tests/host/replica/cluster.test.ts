@@ -6,6 +6,26 @@ import { isPacket } from "../../../host/transport/requests/format.js";
 import { journal } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
 
+describe("a call that finds no leader names the members", () => {
+  it("that have not started", async () => {
+    const cluster = new VirtualCluster(5);
+    const first = await cluster.start(journal, 1);
+    await cluster.start(journal, 2);
+    const adding = first.commands.add("a", { timeout: 10_000 });
+    await expect(cluster.settle(adding)).rejects.toThrow(/member 1 cannot reach members 3, 4, 5$/);
+  });
+
+  it("that are cut off", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, ...others] = await cluster.startAll(journal);
+    await cluster.settle(leader.commands.add("a"));
+    cluster.isolated.add(leader.id);
+    const message = `cannot reach members ${others.map(({ id }) => id).join(", ")}`;
+    await expect(cluster.settle(leader.commands.add("b", { timeout: 10_000 }))).rejects.toThrow(message);
+    await expect(cluster.settle(leader.queries.lines(undefined, { timeout: 1000 }))).rejects.toThrow(message);
+  });
+});
+
 describe("joining and leaving", () => {
   it("a replica joins at a follower, gets a snapshot and becomes a voter, although messages are lost", async () => {
     const cluster = new VirtualCluster(3);
