@@ -15,6 +15,7 @@ import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
 import { freePort } from "../../support/processes/ports.js";
 import { Registers } from "../../support/processes/registers.js";
+import { commands } from "../guide/snippets.js";
 
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 600_000;
@@ -83,6 +84,10 @@ it.skipIf(!canRun)(
 
     const command = await start("--datagram-key", datagramKey);
     const leader = await says(command, /board (\d) .* leads/);
+    for (const line of commands("README", "-- boards").flatMap(({ shown }) => shown)) {
+      if (/^\d:/.test(line)) await says(command, new RegExp(`(${line.replace(/ \d+/, " \\d+")})`));
+      else command.type(line);
+    }
     expect((await fetch(url, { method: "PUT", body: "hello" })).status).toBe(200);
     const board = await fetch(`http://${HOST}:${http}/v1/boards/${leader}`);
     expect(await board.json()).toMatchObject({ id: Number(leader), role: "LEADER" });
