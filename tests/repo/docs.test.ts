@@ -9,6 +9,7 @@ const DIRECTORIES = ["assembly", "docs", "firmware", "host", "sim", "tests"];
 /** Every file of the repository, with its path from the root. */
 const ENTRIES = DIRECTORIES.flatMap(filesBelow);
 const PAGES = markdownFiles();
+const GUARANTEES = "docs/reference/guarantees.md";
 
 /** The text without code blocks, in which brackets and signs mean something else. */
 function proseOf(page: string): string {
@@ -79,6 +80,25 @@ describe("documents", () => {
       expect(kinds.filter((kind) => !guide.includes(kind))).toEqual([]);
     },
   );
+
+  it("the guarantees list exactly the limits that the replicas' world excuses", () => {
+    const [union = ""] =
+      /export type Limit =.*?";$/ms.exec(readFileSync("sim/host-world/ledger/oracle.ts", "utf8")) ?? [];
+    const excused = [...union.matchAll(/"(.+?)"/g)].map(([, limit = ""]) => limit.toLowerCase());
+    const [, table = ""] = proseOf(GUARANTEES).split("| case | consequence |");
+    const listed = [...table.matchAll(/^\| (.+?) \|/gm)].map(([, limit = ""]) => limit.toLowerCase());
+    expect(excused).not.toEqual([]);
+    expect(listed.sort()).toEqual(excused.sort());
+  });
+
+  it("the guarantees name only rules that a world checks", () => {
+    const worlds = filesBelow("sim/host-world").filter((name) => name.endsWith(".ts"));
+    const sources = worlds.map((name) => readFileSync(name, "utf8")).join();
+    const lists = proseOf(GUARANTEES).match(/The rules? `[^/.]+/g) ?? [];
+    const rules = [...lists.join().matchAll(/`([a-z][a-z ]+)`/g)].map(([, rule]) => rule);
+    expect(rules).toContain("exactly once");
+    expect(rules.filter((rule) => !new RegExp(`violate\\(\\s*"${rule}"`).test(sources))).toEqual([]);
+  });
 
   it("a link without a target is found", () => {
     expect(checkLink("README.md", "docs/no-such-page.md")).toContain("no such file");
