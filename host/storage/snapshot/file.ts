@@ -58,15 +58,6 @@ export class SnapshotFile {
     return done;
   }
 
-  /**
-   * Reads the whole image, to verify its checksums.
-   * @throws {StorageError} if any part is damaged
-   */
-  check(): void {
-    const pieces = this.pieces();
-    while (pieces.next().done !== true);
-  }
-
   /** The whole image, in pieces that are each valid until the next one. */
   *pieces(): Generator<Uint8Array> {
     const piece = new Uint8Array(Math.min(BLOCKS_PER_READ * BLOCK_BYTES, this.info.bytes));
