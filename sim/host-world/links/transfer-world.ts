@@ -23,7 +23,7 @@ interface Transfer {
   /** The member at one end. All bytes on its links count. */
   readonly host: ReplicaHost;
   readonly payload: number;
-  /** The time for the protocol's own steps, as round trips and election timeouts. */
+  /** The time for the protocol's own steps and for its window to grow, as round trips and election timeouts. */
   readonly roundTrips: number;
   readonly timeouts: number;
 }
@@ -78,7 +78,7 @@ export class TransferWorld extends ReplicaWorld {
     await this.#follower();
     const host = this.addHost();
     const payload = this.#sizes.reduce((sum, size) => sum + size);
-    await this.#measure({ name: "a join", host, payload, roundTrips: 40, timeouts: 3 }, () => {
+    await this.#measure({ name: "a join", host, payload, roundTrips: 45, timeouts: 3 }, () => {
       host.boot();
       return this.#expectState(host);
     });
@@ -105,7 +105,7 @@ export class TransferWorld extends ReplicaWorld {
       inode?.rot({ at: 0, before, bytes: before.map((byte) => byte ^ 1) });
     }
     const payload = this.#sizes.reduce((sum, size) => sum + size);
-    await this.#measure({ name: "a repair", host, payload, roundTrips: 15, timeouts: 3 }, () =>
+    await this.#measure({ name: "a repair", host, payload, roundTrips: 35, timeouts: 3 }, () =>
       this.#expectState(host),
     );
   }
