@@ -31,7 +31,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     name: "member-takes-an-edited-list",
     rule: "The member with the data refuses a list with new members.",
     file: "host/member/list-check.ts",
-    text: "throw new RangeError(message);",
+    text: "throw new OtherMembersError(message, actual);",
     instead: "",
     servers: true,
     title: "a list that grows",

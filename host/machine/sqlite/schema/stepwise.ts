@@ -40,6 +40,8 @@ class StepwiseRun {
   readonly plan = new Plan();
   /** The scripts of the latest transaction. */
   #latest: Scripts | undefined;
+  /** The errors that all members get alike. No other error, such as one about the copy, may change the plan. */
+  readonly #scriptErrors = new Set<unknown>();
 
   constructor(
     private readonly target: Target,
@@ -104,7 +106,7 @@ class StepwiseRun {
       try {
         return await run();
       } catch (error) {
-        if (isOfStore(error)) throw error;
+        if (!this.#scriptErrors.has(error)) throw error;
         const step = this.#latest?.step?.number ?? 0;
         if (furthest === undefined || step > furthest.step) furthest = { step, error };
         const mayLeaveOrphans = isAboutKeys(error) || this.#latest?.cascading === step;
@@ -121,11 +123,14 @@ class StepwiseRun {
   #transact(kind: TransactionKind, first: number, last: number): Promise<void> {
     const { transactions, writer } = this.target.file;
     this.#latest = new Scripts(writer.raw, this.plan, first, last);
-    return transactions.runScripts(this.entry, kind, this.#latest);
+    return transactions.runScripts(this.entry, kind, this.#latest).catch((error: unknown) => {
+      if (!isOfStore(error)) this.#scriptErrors.add(error);
+      throw error;
+    });
   }
 }
 
-/** Whether an error is this member's own, and so must not change the plan. A `MigrationError` has it as its cause. */
+/** Whether an error is this member's own. A `MigrationError` has it as its cause. */
 function isOfStore(error: unknown): boolean {
   return isStoreFailure(error) || isStoreFailure(Object(error).cause);
 }

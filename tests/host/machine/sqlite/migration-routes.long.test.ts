@@ -271,6 +271,22 @@ it("a function migrate among the pending versions runs once, although the script
   expect(await replica.queries.rows().finally(() => replica.stop())).toBe("1 ada; 1 a!");
 });
 
+it("a member that cannot open the copy fails, and does not run the scripts in another way", async () => {
+  const data = temporaryDirectory();
+  await deploy([seed()], { data });
+  const store = sqliteStore((file) =>
+    file.endsWith(".new") ? expect.fail("no key for the copy") : openDatabase(file),
+  );
+  const machine = defineDurableMachine({
+    name: "notes",
+    ...store,
+    migrations: [seed(), DELETE, DELETE],
+    commands: { touch() {} },
+  });
+  await expect(startReplica(machine, { data, onNotice() {} })).rejects.toThrow("no key for the copy");
+  expect(await deploy([seed()], { data })).toBe(SEEDED);
+});
+
 it("scripts that only add to the schema cause no further search for orphans", async () => {
   const db = openDatabase(":memory:");
   const prepare = vi.spyOn(Object.getPrototypeOf(db), "prepare");
