@@ -25,6 +25,14 @@ static void finish_flashing(void) {
   EACH_BOARD(each) flash(each, world.flashed);
 }
 
+/* A board with a damaged slot may return after the others have dropped that file. Its log line tells the operator to erase it. */
+static void erase_stranded_boards(void) {
+  EACH_BOARD(each) {
+    const int lacks_file = is_up(each) && each->node.deployment.is_stalled && each->node.deployment.switch_index == 0;
+    if (lacks_file && find_file(each->wasm.missing)->number < world.version) erase(each);
+  }
+}
+
 /* The first thing that keeps a board from rest; NULL if there is none. */
 static const char *unfinished(const board *own) {
   if (leader() == NULL || !is_up(own)) return "no leader is elected";
@@ -49,6 +57,7 @@ static void await_rest(void) {
     remove_erased_members();
     const int is_slow = board_time + RECOVERY_TIME / 2 == deadline;
     if ((is_slow && leader_lacks_file()) || !world.has_key) finish_flashing();
+    if (is_slow) erase_stranded_boards();
     pass(200);
     is_busy = 0;
     EACH_BOARD(each) {
@@ -161,7 +170,7 @@ void check_tasks(void) {
   }
   EACH_BOARD(each) {
     if (is_member(each)) continue;
-    if (below(2)) add(each);
+    if (below(2) && !each->node.deployment.is_stalled) add(each);
     else replace(each);
     await_rest();
     expect(each, is_member(each), "it cannot be added");
