@@ -126,6 +126,7 @@ function posix(engine) {
       "metalraft-node-chip-stack",
       "metalraft-absence-test",
       "metalraft-limits-test",
+      "metalraft-overlaps-test",
       "metalraft-clock-test",
       "metalraft-deploy-test",
       "metalraft-hello-test",

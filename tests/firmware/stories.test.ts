@@ -1,4 +1,4 @@
-/** The stories of firmware/node/test/story.h: boards in one process, at their limits and after an absence. */
+/** The stories of firmware/node/test/story.h: boards in one process, at their limits and in rare situations. */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -7,7 +7,7 @@ import { built } from "./consoles.js";
 
 const FILES = [1, 2, 3, "large"].map((version) => built(`machines/tally-${version}.wasm`));
 
-describe.each(["limits", "absence"])("%s: boards", (name) => {
+describe.each(["limits", "absence", "overlaps"])("%s: boards", (name) => {
   const program = built(`posix-fast/metalraft-${name}-test`);
   const isBuilt = existsSync(program);
   const stories = isBuilt ? execFileSync(program, { encoding: "utf8" }).trim().split("\n") : ["are not built"];

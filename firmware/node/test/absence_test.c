@@ -87,6 +87,21 @@ static void replace(void) {
   AWAIT(version_of(3) == 2 && story_agree(1, 3));
 }
 
+static void await_replacement(void) {
+  story_flash(2, LARGE);
+  start_three();
+  EXPECT(story_says(1, "learner 4 d:1", "ok"));
+  deploy(V2);
+  EXPECT(cluster_board(3)->deployment.state == MR_DEPLOY_READY);
+  cluster_switch_off(3);
+  announce(LARGE);
+  EXPECT(story_says(1, "remove 4", "ok"));
+  story_pass(50);
+  EXPECT(cluster_board(1)->deployment.state == MR_DEPLOY_READY && version_of(1) == 1);
+  cluster_restart(3);
+  AWAIT(version_of(3) == 2 && story_agree(1, 3));
+}
+
 static void start_afresh(void) {
   static uint64_t random_state = 1;
   start_three();
@@ -111,6 +126,7 @@ const story stories[] = {
     {"catch up when they are added again after two switches", add_again},
     {"do not bring a withdrawn deployment back", withdraw},
     {"do not bring a deployment back whose successor nobody has fetched", replace},
+    {"wait for a member that has only the replaced file", await_replacement},
     {"forget the version of the cluster that they were erased from", start_afresh},
     {NULL, NULL},
 };

@@ -1,0 +1,121 @@
+/* Overlaps that the seeded world reaches rarely or never. Board 1 leads at first. */
+#include "internal.h"
+#include "story.h"
+
+#define SMALL_LOG_SECTORS 14u
+#define DATE UINT64_C(1800000000000)
+
+/* The boards that have no link to board 1, as bits. */
+static uint32_t cut_off;
+static uint32_t completions;
+
+static uint32_t without_links(uint32_t from, uint32_t to, const uint8_t *bytes) {
+  (void)bytes;
+  return (from != 1 && to != 1) || (cut_off & (1u << from | 1u << to)) == 0;
+}
+
+static void start_three(uint32_t sectors) {
+  for (uint32_t id = 1; id <= 3; id++) cluster_start(id, 3, sectors);
+  cluster_disturb(without_links);
+  story_lead(1);
+}
+
+static void expect_not_done(void *context, const mr_completion *completion) {
+  (void)context;
+  EXPECT(completion->outcome != METALRAFT_DONE);
+  completions++;
+}
+
+/* Board 1 is cut off with 40 uncommitted entries, and returns after its successor has committed 20 values of this length. */
+static void depose(uint32_t value_length) {
+  static const uint8_t value[MR_NODE_MESSAGE];
+  uint8_t command[MR_NODE_MESSAGE];
+  uint32_t length = mr_kv_encode_put(command, sizeof command, "lost", value, 1);
+  start_three(SMALL_LOG_SECTORS);
+  cut_off = UINT32_MAX;
+  for (uint32_t i = 0; i < 40; i++) {
+    if (i < MR_NODE_PENDING) EXPECT(mr_node_submit(cluster_board(1), command, length, expect_not_done, NULL) == METALRAFT_STATUS_OK);
+    else EXPECT(metalraft_propose(&cluster_board(1)->core, command, length) == METALRAFT_STATUS_OK);
+  }
+  AWAIT(cluster_board(2)->core.state->leader > 1);
+  mr_node *successor = cluster_board(cluster_board(2)->core.state->leader);
+  for (uint32_t i = 0; i < 20; i++) {
+    length = mr_kv_encode_put(command, sizeof command, i == 0 ? "first" : "later", value, value_length);
+    EXPECT(metalraft_propose(&successor->core, command, length) == METALRAFT_STATUS_OK);
+    cluster_settle();
+  }
+  EXPECT(completions == 0);
+  cut_off = 0;
+  AWAIT(completions == MR_NODE_PENDING && story_agree(1, 2));
+}
+
+static void replace_by_entries(void) {
+  depose(1);
+  EXPECT(cluster_board(1)->counts.installs == 0);
+}
+
+static void replace_by_snapshot(void) {
+  depose(1000);
+  EXPECT(cluster_board(1)->counts.installs == 1);
+}
+
+static void expect_next_machine(void *node, const mr_completion *completion) {
+  EXPECT(completion->outcome == METALRAFT_DONE && mr_machine_versions(node)->running->number == 2);
+  completions++;
+}
+
+/* While its read is in flight, board 3 hears that a switch is committed whose file it lacks. */
+static void read_at_switch(void) {
+  static const uint32_t ticks[] = {1, 2, 3, 1, 2, 1, 2, 1, 3};
+  uint8_t entry[METALRAFT_SWITCH_BYTES];
+  story_use_files();
+  for (uint32_t id = 1; id <= 2; id++) story_flash(id, V2);
+  start_three(CLUSTER_SECTORS);
+  mr_switch_write(entry, cluster_board(1)->core.state->last + 1, story_sha256(V2));
+  EXPECT(metalraft_propose(&cluster_board(1)->core, entry, sizeof entry) == METALRAFT_STATUS_OK);
+  EXPECT(mr_node_read(cluster_board(3), METALRAFT_READ_KIND_INDEX, expect_next_machine, cluster_board(3)) == METALRAFT_STATUS_OK);
+  for (size_t i = 0; i < sizeof ticks / sizeof *ticks; i++) cluster_tick(ticks[i]);
+  EXPECT(cluster_board(3)->deployment.is_stalled);
+  AWAIT(completions == 1);
+}
+
+static void start_four(void) {
+  story_use_files();
+  start_three(CLUSTER_SECTORS);
+  cluster_start(4, 0, CLUSTER_SECTORS);
+  EXPECT(story_says(1, "add 4 d:1", "ok"));
+  story_pass(20);
+  EXPECT(story_says(2, "members", "4 voter"));
+}
+
+static void expect_bad_configuration(void *context, const mr_completion *completion) {
+  EXPECT(completion->status == METALRAFT_STATUS_BAD_CONFIGURATION);
+  expect_not_done(context, completion);
+}
+
+static void join_as_erased_voter(void) {
+  start_four();
+  cut_off = 1u << 4;
+  cluster_remove(4);
+  cluster_start(4, 0, CLUSTER_SECTORS);
+  EXPECT(mr_node_join(cluster_board(4), NULL, "d:1", expect_bad_configuration, NULL) == METALRAFT_STATUS_OK);
+  AWAIT(completions == 1);
+}
+
+static void date_of_half(void) {
+  start_four();
+  for (uint32_t id = 1; id <= 3; id++) {
+    cluster_set_date(id, DATE);
+    story_pass(40);
+    EXPECT(story_says(1, "add 1", "ok") && (mr_machine_status(cluster_board(1))->time >= DATE) == (id == 3));
+  }
+}
+
+const story stories[] = {
+    {"confirm no command that a new leader has replaced", replace_by_entries},
+    {"take a snapshot in place of a longer log of an old term", replace_by_snapshot},
+    {"hold a read until they have the file of a committed switch", read_at_switch},
+    {"refuse the join of an erased voter under its old id", join_as_erased_voter},
+    {"take no date from half of the voters", date_of_half},
+    {NULL, NULL},
+};
