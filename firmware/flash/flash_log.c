@@ -271,7 +271,11 @@ const char *mr_flash_text(int result) {
     case MR_FLASH_OTHER_NODE:
       return "the partition holds the log of another node or cluster: give that id, or format it if it is not needed";
     case MR_FLASH_BAD_GEOMETRY:
+#ifdef MR_FLASH_SMALL
+      return "the partition is too small, or too large for MR_FLASH_SMALL, or was made with another size or format";
+#else
       return "the partition is too small, or was made with another size or format";
+#endif
     case MR_FLASH_BAD_ARGUMENT:
       return "the call does not fit the log";
     case MR_FLASH_COMPACTED:
