@@ -1,4 +1,5 @@
 /* At each limit, the last accepted value works through many snapshots and restarts, and the next one is refused with its reason. */
+#include <stdio.h>
 #include <string.h>
 
 #include "bytes.h"
@@ -8,6 +9,9 @@
 enum { STORE_SECTORS = 14, SLOTS_SECTORS = 23, OLD_SECTORS = 10 };
 /* With a key of one byte. */
 enum { LONGEST_VALUE = 1283, KEY_OVERHEAD = 15 };
+/* In ms. */
+enum { MAX_SKEW = 30000, HOUR = 3600000 };
+#define DATE INT64_C(1800000000000)
 
 static uint32_t in_flight;
 static mr_completion last;
@@ -101,6 +105,21 @@ static void old_partition(void) {
   live_long();
 }
 
+/* 1.1.0 wrote this flash as a cluster of one, until it stopped with a full log. The path is from the repository's root. */
+static void released_partition(void) {
+  FILE *file = fopen("tests/firmware/small-log-1.1.0.flash", "rb");
+  expect_no_start(1, OLD_SECTORS, "too small");
+  const nor_model *flash = cluster_board(1)->platform->flash->context;
+  EXPECT(file != NULL && fread(flash->cells, flash->device.sector_size, OLD_SECTORS, file) == OLD_SECTORS);
+  fclose(file);
+  for (uint32_t start = 0; start < 5; start++) {
+    cluster_restart(1);
+    story_lead(1);
+    EXPECT(story_says(1, "get release", "1.1.0"));
+    for (uint32_t i = 0; i < 50; i++) EXPECT(put(1, "a", LONGEST_VALUE) == MR_KV_APPLIED);
+  }
+}
+
 static void join_late(void) {
   start_three(CLUSTER_SECTORS);
   for (uint32_t i = 0; i < 600; i++) EXPECT(put(1, "a", i) == MR_KV_APPLIED);
@@ -188,15 +207,49 @@ static void sessions_after_years(void) {
   EXPECT(mr_aead_has_session(aead, 2) && mr_aead_has_session(aead, 3));
 }
 
+static uint64_t date_of(uint32_t id) { return cluster_board(id)->platform->date(cluster_board(id)->platform->context); }
+
+static uint64_t next_stamp(void) {
+  EXPECT(story_says(1, "add 1", "ok"));
+  return cluster_board(1)->options.machine->extension->status->time;
+}
+
+static void skewed_leader(void) {
+  static const int64_t skews[] = {MAX_SKEW, -MAX_SKEW, MAX_SKEW + 1, -MAX_SKEW - 1};
+  story_use_files();
+  start_three(CLUSTER_SECTORS);
+  for (uint32_t i = 0; i < 4; i++) {
+    for (uint32_t id = 1; id <= 3; id++) cluster_set_date(id, DATE + i * HOUR + (id == 1 ? skews[i] : 0));
+    story_pass(40);
+    EXPECT(next_stamp() == date_of(i < 2 ? 1 : 2));
+  }
+}
+
+static void date_set_back(void) {
+  story_use_files();
+  cluster_start(1, 1, CLUSTER_SECTORS);
+  story_lead(1);
+  for (uint32_t excess = 0; excess <= 1; excess++) {
+    cluster_set_date(1, DATE);
+    const uint64_t stamp = next_stamp();
+    story_pass(1);
+    cluster_set_date(1, DATE - CLUSTER_HEARTBEAT - MAX_SKEW - excess);
+    EXPECT(next_stamp() == stamp + excess * CLUSTER_HEARTBEAT);
+  }
+}
+
 const story stories[] = {
     {"keep a full store with the longest writes in the smallest partition", smallest_partition},
     {"keep a large machine in the smallest partition with slots", smallest_with_slots},
     {"go on with a smaller log that older firmware has begun and filled", old_partition},
+    {"open the small log with which 1.1.0 has stopped", released_partition},
     {"join after 600 commands", join_late},
     {"join a log that is longer than their partition", join_without_members},
     {"keep the largest snapshot", largest_snapshot},
     {"take eight commands at once", requests_in_flight},
     {"store a file that fills a slot", largest_file},
     {"evict the idle session after 2^32 datagrams", sessions_after_years},
+    {"stamp the leader's date until it is over 30 s off", skewed_leader},
+    {"wait for a date that is set back by up to 30 s", date_set_back},
     {NULL, NULL},
 };

@@ -71,6 +71,7 @@ export const CI_LIST = {
   "firmware-c": 50,
   "tests/firmware/in-process.test.ts": 60,
   "tests/firmware/stories.test.ts": 10,
+  "tests/firmware/esp-idf/limits.test.ts": 5,
   "tests/firmware/stack.test.ts": 20,
   "tests/e2e/boards/limits.test.ts": 25,
 };

@@ -14,10 +14,10 @@ const TEST = join(PROJECT, "test");
 const HEADERS_MANIFEST = "firmware/ports/esp-idf/test/Cargo.toml";
 
 /** The flags of ESP-IDF's project.cmake that decide what is an error, and stricter ones. */
-const FLAGS = ["-std=gnu17", "-D_GNU_SOURCE", "-DESP_PLATFORM", "-Wall", "-Wextra", "-Werror"];
+export const FLAGS = ["-std=gnu17", "-D_GNU_SOURCE", "-DESP_PLATFORM", "-Wall", "-Wextra", "-Werror"];
 
 const PORTABLE = ["include", "base", "flash", "frame", "kv", "aead", "net", "node", "settings", "console", "wasm"];
-const INCLUDES = [
+export const INCLUDES = [
   join(PROJECT, "components/metalraft/include"),
   ...PORTABLE.map((directory) => join(FIRMWARE, directory)),
 ];

@@ -42,6 +42,8 @@ test("only the leader moves a clock that is set", () => {
 
 test.each([
   ["its own date near the majority's", [DATE - 900, 0], DATE],
+  ["its own date 30 s from the majority's", [DATE - 30_000, 0], DATE],
+  ["the majority's date beyond that", [DATE - 30_001, 0], DATE - 30_001],
   ["its own date beside one that is wrong", [DATE + YEAR, DATE], DATE],
   ["the majority's date if its own is ahead", [DATE - YEAR, DATE - YEAR], DATE - YEAR],
   ["the majority's date if its own is behind", [DATE + YEAR, DATE + YEAR], DATE + YEAR],
@@ -52,11 +54,15 @@ test.each([
   expect(clock.now()).toBe(stamp);
 });
 
-test("time goes on after a stamp far in the future", () => {
+test.each([
+  [30_000, 0],
+  [30_001, 500],
+  [YEAR, 500],
+])("with the date %i ms behind the last stamp, 500 ms count as %i", (behind, elapsed) => {
   const { clock, machine } = member();
   clock.receive(2, { clock: 0, date: DATE });
-  machine.time = DATE + YEAR;
+  machine.time = DATE + 500 + behind;
   clock.advance();
   vi.advanceTimersByTime(500);
-  expect(clock.now()).toBe(DATE + YEAR + 500);
+  expect(clock.now()).toBe(machine.time + elapsed);
 });
