@@ -215,9 +215,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onRemoved: () => this.#removed(),
       onFailure: fail,
     });
-    this.#leadership = new Leadership(context, guards.upgrades, {
-      onStuck: (message) => this.#lone.upgradeFailed(message),
-    });
+    this.#leadership = new Leadership(context, guards.upgrades, { onStuck: (why) => this.#lone.upgradeFailed(why) });
     this.#identity = monitorIdentity(context, propose);
     if (Symbol.asyncDispose !== undefined)
       Object.defineProperty(this, Symbol.asyncDispose, { value: () => this.stop() });
