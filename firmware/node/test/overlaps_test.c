@@ -64,9 +64,8 @@ static void expect_next_machine(void *node, const mr_completion *completion) {
   completions++;
 }
 
-/* While its read is in flight, board 3 hears that a switch is committed whose file it lacks. */
+/* Board 3 hears in one tick that its read is confirmed, and that a switch is committed whose file it lacks. */
 static void read_at_switch(void) {
-  static const uint32_t ticks[] = {1, 2, 3, 1, 2, 1, 2, 1, 3};
   uint8_t entry[METALRAFT_SWITCH_BYTES];
   story_use_files();
   for (uint32_t id = 1; id <= 2; id++) story_flash(id, V2);
@@ -74,7 +73,13 @@ static void read_at_switch(void) {
   mr_switch_write(entry, cluster_board(1)->core.state->last + 1, story_sha256(V2));
   EXPECT(metalraft_propose(&cluster_board(1)->core, entry, sizeof entry) == METALRAFT_STATUS_OK);
   EXPECT(mr_node_read(cluster_board(3), METALRAFT_READ_KIND_INDEX, expect_next_machine, cluster_board(3)) == METALRAFT_STATUS_OK);
-  for (size_t i = 0; i < sizeof ticks / sizeof *ticks; i++) cluster_tick(ticks[i]);
+  cluster_tick(3);
+  cluster_tick(1);
+  cluster_tick(2);
+  /* A heartbeat brings the commit index along with the confirmation. */
+  cluster_pass();
+  cluster_tick(1);
+  cluster_tick(3);
   EXPECT(cluster_board(3)->deployment.is_stalled);
   AWAIT(completions == 1);
 }
