@@ -1,6 +1,7 @@
 /* Overlaps that the seeded world reaches rarely or never. Board 1 leads at first. */
 #include "internal.h"
 #include "story.h"
+#include "wasm_text.h"
 
 #define SMALL_LOG_SECTORS 14u
 #define DATE UINT64_C(1800000000000)
@@ -57,6 +58,31 @@ static void replace_by_entries(void) {
 static void replace_by_snapshot(void) {
   depose(1000);
   EXPECT(cluster_board(1)->counts.installs == 1);
+}
+
+static uint32_t without_responses(uint32_t from, uint32_t to, const uint8_t *bytes) {
+  (void)to;
+  return from != 1 || bytes[MR_FRAME_HEADER + METALRAFT_HEADER_OFFSET_KIND] != (MR_RPC_PROPOSE | MR_RPC_RESPONSE);
+}
+
+/* Board 3 gets no response to a command that has run. Five other members evict its session before it turns to the next leader. */
+static void evict_in_doubt(void) {
+  uint8_t entry[2 * METALRAFT_ENVELOPE_BYTES] = {0};
+  metalraft_buffer call = {entry + METALRAFT_ENVELOPE_BYTES, METALRAFT_ENVELOPE_BYTES, 0};
+  story_use_files();
+  cluster_aead(NULL);
+  start_three(CLUSTER_SECTORS);
+  cluster_disturb(without_responses);
+  EXPECT(mr_wasm_encode(cluster_board(3)->options.machine, "add 1", &call));
+  EXPECT(mr_node_submit(cluster_board(3), call.bytes, call.length, expect_not_done, NULL) == METALRAFT_STATUS_OK);
+  story_pass(2);
+  mr_put_u32(entry, METALRAFT_ENVELOPE_MAGIC);
+  for (uint32_t member = 11; member <= 15; member++) {
+    mr_put_u32(entry + METALRAFT_ENVELOPE_MEMBER, member);
+    EXPECT(mr_clock_propose(cluster_board(1), entry, METALRAFT_ENVELOPE_BYTES + call.length) == METALRAFT_STATUS_OK);
+  }
+  story_lead(2);
+  EXPECT(completions == 1 && story_says(3, "total", "value 6"));
 }
 
 static void expect_next_machine(void *node, const mr_completion *completion) {
@@ -119,6 +145,7 @@ static void date_of_half(void) {
 const story stories[] = {
     {"confirm no command that a new leader has replaced", replace_by_entries},
     {"take a snapshot in place of a longer log of an old term", replace_by_snapshot},
+    {"do not repeat a command whose session is evicted", evict_in_doubt},
     {"hold a read until they have the file of a committed switch", read_at_switch},
     {"refuse the join of an erased voter under its old id", join_as_erased_voter},
     {"take no date from half of the voters", date_of_half},
