@@ -7,6 +7,7 @@
 import { reasonOf } from "../base/fs-errors.js";
 import { Append, Header, MessageKind } from "../core/abi.js";
 import { BusyError } from "../node/errors.js";
+import { isVoter } from "../node/membership/change-plan.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import type { Notice } from "../transport/notice.js";
@@ -156,7 +157,16 @@ export class MachineDuties {
     const { applied, id } = node.status;
     const failure = this.#failure?.next === machine.next ? this.#failure : undefined;
     if (failure && (applied === failure.index || performance.now() < failure.at + REHEARSAL_INTERVAL_MS)) return false;
-    return node.members().every((member) => member.id === id || peers.peerHasMachine(member.id, next));
+    const awaited = node.members().filter((member) => member.id !== id && !peers.peerHasMachine(member.id, next));
+    return awaited.every((member) => !isVoter(member) && this.#needsSwitchFirst(member.id));
+  }
+
+  /** Whether a learner needs the running file, which this member holds only inside the next one, and cannot pass on. */
+  #needsSwitchFirst(learner: NodeId): boolean {
+    const { machine, peers, versionOf } = this.#options;
+    const { bytes, version } = machine.running.file;
+    const isBehind = (versionOf(learner) ?? version) < version;
+    return bytes === undefined && isBehind && !peers.peerHasMachine(learner, machine.names.name);
   }
 
   async #switch(applied: number): Promise<void> {
