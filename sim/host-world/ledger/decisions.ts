@@ -6,44 +6,63 @@
 import { FieldReader } from "../../../host/base/bytes.js";
 import { decodeData } from "../../../host/machine/codec.js";
 import type { Facts } from "../../../host/member/directory/replica-record.js";
+import type { Poll } from "../../../host/replica/cluster/peer-status.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import { NO_CODE } from "../../../host/replica/state/bundles.js";
 import { decodeEntry, isActivation } from "../../../host/replica/state/entry.js";
-import type { Activation } from "../../../host/replica/state/versions.js";
+import type { Activation, MachineVersion } from "../../../host/replica/state/versions.js";
 import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
-import { digestOf, type LedgerCode } from "./machine.js";
-import { before } from "./steps.js";
+import { before } from "./before.js";
 
-interface DecisionContext {
-  /** The programs with which a member has been started so far. */
-  releasesOf(member: number): readonly LedgerCode[];
-  violate(deed: string): void;
-}
+export type Violate = (deed: string) => void;
 
 /** Checks the decisions of one process. Call this before its replica starts. */
-export function watchDecisions(replica: RunningReplica, context: DecisionContext): void {
-  watchActivations(replica, context);
-  watchHealing(replica, context);
-  watchForwarding(replica, context);
+export function watchDecisions(replica: RunningReplica, violate: Violate): void {
+  watchActivations(replica, violate);
+  watchHealing(replica, violate);
+  watchForwarding(replica, violate);
 }
 
-/** A leader activates only a release that every member has had. A founding needs only a majority. */
-function watchActivations(replica: RunningReplica, { releasesOf, violate }: DecisionContext): void {
+/** A leader activates only what each member has named in its latest status. Creating a cluster needs only a majority. */
+function watchActivations(replica: RunningReplica, violate: Violate): void {
   const { node, operations } = replica;
+  const releases = watchReleases(replica);
   before(node, "propose", (entry: Uint8Array) => {
     if (!isActivation(entry) || replica.version === 0 || operations.activeBundle === NO_CODE) return;
     const { bundle, commands, version } = decodeData(decodeEntry(entry).body) as Activation;
-    const isEnough = (code: LedgerCode) => {
-      if (bundle !== undefined) return digestOf(code) === bundle;
-      return code.version > version || (code.version === version && (code.hasAdded || !commands.includes("added")));
+    const isWithdrawal = bundle === undefined && version === replica.version && !commands.includes("added");
+    const isEnough = (own: MachineVersion | undefined) => {
+      if (bundle !== undefined || own === undefined) return own !== undefined && own.bundle === bundle;
+      return (
+        own.version > version || (own.version === version && commands.every((name) => own.commands.includes(name)))
+      );
     };
-    const lacking = node.members().find(({ id }) => !releasesOf(id).some(isEnough));
-    if (lacking !== undefined) violate(`activates a release that member ${lacking.id} has never had`);
+    const lacking = node.members().find(({ id }) => id !== replica.id && !isEnough(releases.get(id)));
+    if (lacking && !isWithdrawal) violate(`activates a release, though member ${lacking.id} is silent or lacks it`);
   });
 }
 
+/** By peer, the release in the latest status that a process has received, unless a later poll got no response. */
+function watchReleases({ node: { requests } }: RunningReplica): ReadonlyMap<number, MachineVersion> {
+  const releases = new Map<number, MachineVersion>();
+  const note = (bytes: Uint8Array, peer: number) => releases.set(peer, (decodeData(bytes) as Poll).status.release);
+  const [handle, request] = [requests.handle.bind(requests), requests.request.bind(requests)];
+  requests.handle = (kind, handler) =>
+    handle(kind, (bytes, from) => {
+      if (kind === RequestKind.PROGRAM) note(bytes, from);
+      return handler(bytes, from);
+    });
+  requests.request = (peer, kind, ...rest) => {
+    const [known, response] = [releases.get(peer), request(peer, kind, ...rest)];
+    const forget = () => releases.get(peer) === known && releases.delete(peer);
+    if (kind === RequestKind.PROGRAM) response.then((bytes) => note(bytes, peer), forget);
+    return response;
+  };
+  return releases;
+}
+
 /** A member's record calls its state wrong for as long as a start would load a snapshot of that state. */
-function watchHealing({ node, operations }: RunningReplica, { violate }: DecisionContext): void {
+function watchHealing({ node, operations }: RunningReplica, violate: Violate): void {
   const { record } = operations.parts;
   before(record, "update", (change: Partial<Facts>) => {
     const { hasWrongState, wrongUpTo = 0 } = { ...record.facts, ...change };
@@ -53,7 +72,7 @@ function watchHealing({ node, operations }: RunningReplica, { violate }: Decisio
 }
 
 /** A leader takes no entries that were forwarded in an earlier term. Each term gets a late copy of such a request. */
-function watchForwarding({ node }: RunningReplica, { violate }: DecisionContext): void {
+function watchForwarding({ node }: RunningReplica, violate: Violate): void {
   const handle = node.requests.handle.bind(node.requests);
   let last: { readonly request: Uint8Array; readonly from: number; readonly term: number } | undefined;
   node.requests.handle = (kind, handler) => {

@@ -9,7 +9,6 @@ import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
 import type { ReplicaNotice } from "../../../host/replica/notices.js";
 import type { BackupContents, BackupWriter, ReplicaParts } from "../../../host/replica/parts.js";
-import type { RunningReplica } from "../../../host/replica/replica.js";
 import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
@@ -17,7 +16,7 @@ import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
-import { watchDecisions } from "./decisions.js";
+import { before } from "./before.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
 import {
   type Drift,
@@ -33,7 +32,7 @@ import {
 import type { Limit, Oracle, View } from "./oracle.js";
 import { mayLoseWrites } from "./settings.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
-import { before, type StepListener, Steps } from "./steps.js";
+import { type StepListener, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
@@ -106,8 +105,6 @@ export class LedgerHost extends ReplicaHost {
   /** The program for the member's next start. */
   code: LedgerCode = { version: 1 };
   running = this.code;
-  /** The programs with which the member has been started. */
-  readonly releases: LedgerCode[] = [];
   /** Set while the member's code is edited: the index that it had applied, and whether it may replay commands. */
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
   /** The spans in which this member computes other states. They stay, so a replay would bring the old state back. */
@@ -174,7 +171,6 @@ export class LedgerHost extends ReplicaHost {
     this.volume.writesAtOnce = true;
     if (!this.hasJoined) this.code = this.#askedFor ?? world.activeCode;
     this.running = this.code;
-    if (this.releases.at(-1) !== this.code) this.releases.push(this.code);
     this.startedAfter = oracle.lastIndex;
     this.isNew = !isRestart && this.listed === undefined;
     const digest = digestOf(this.code);
@@ -194,13 +190,10 @@ export class LedgerHost extends ReplicaHost {
       this.view = { ...ledger, items: [...ledger.items], mail: [...ledger.mail], index };
       return this.view;
     };
-    const watcher = new Steps(world.aims.at(this));
-    const releasesOf = (member: number) => world.hosts[member - 1]?.releases ?? [];
     const violate = (deed: string) => isAlive() && world.violate("decisions", `member ${id} ${deed}`);
-    before(watcher, "watchReplica", (replica: RunningReplica) => watchDecisions(replica, { releasesOf, violate }));
     return {
       machine: this.#machine,
-      watcher,
+      watcher: new Steps(world.aims.at(this), violate),
       observer: {
         replaced: (index, state) => {
           try {

@@ -35,6 +35,8 @@ export interface Drift {
   readonly last: number;
   /** Whether the member's results also have another type. Their text stays, so only members see the difference. */
   readonly changesOutcomes: boolean;
+  /** Set if only the bundle with this digest is affected. */
+  readonly bundle?: string | undefined;
 }
 
 /** A durable store that outlives its processes. It syncs each transaction, so it may be ahead of the log. */
@@ -103,9 +105,10 @@ function refuse(_: Ledger, input: { reason?: string; coupon?: string }, { caller
 /** The ledger's commands, queries and timer for one release. */
 export function handlersOf(program: LedgerProgram) {
   const { drifts, hasAdded, hasCallers, isEdited, style, timerMs } = program;
+  const own = digestOf(program);
   const push = (ledger: Ledger, item: number, index: number) => {
     const length = ledger.items.push(item) * (isEdited(index) ? -1 : 1);
-    const drift = drifts.find(({ first, last }) => first <= index && index <= last);
+    const drift = drifts.find(({ bundle = own, first, last }) => bundle === own && first <= index && index <= last);
     if (drift !== undefined) ledger.drift += index;
     const result = style ? `${"0".repeat(style)}${length}` : length;
     return drift?.changesOutcomes ? [result] : result;

@@ -12,9 +12,10 @@ import { BadRelease } from "./tasks/bad-releases.js";
 import { deployBundles } from "./tasks/bundle-deployments.js";
 import { deployAny, tryWrongPrevious } from "./tasks/deployments.js";
 import { Disasters } from "./tasks/disasters.js";
+import { removeLastingCause } from "./tasks/lasting-causes.js";
 import { CHANGES, Members } from "./tasks/members.js";
 import { migrate } from "./tasks/migrations.js";
-import { emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
+import { damageSnapshot, emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
 import { FatalCommands } from "./tasks/skips.js";
 import { split } from "./tasks/splits.js";
 import { slowDown, stallLeaders } from "./tasks/stalls.js";
@@ -124,7 +125,8 @@ export class LedgerOperator extends ReplicaOperator {
   }
 
   split(): void {
-    this.#run("a split", ["state"], split);
+    if (this.world.random.oneIn(2)) this.#run("a lasting cause", ["program", "state"], removeLastingCause);
+    else this.#run("a split", ["state"], split);
   }
 
   stepClock(): void {
@@ -149,6 +151,8 @@ export class LedgerOperator extends ReplicaOperator {
         task.random = new Rng(seed);
         await work(task);
         await this.#settled(task);
+        // A task must leave behind all that a start from the older snapshot needs.
+        if (!this.hasOverlap && random.oneIn(3)) await damageSnapshot(task).then(() => this.#settled(task));
       };
       await (isAimed ? aims.repeat(run) : run());
     });

@@ -1,5 +1,6 @@
 /** The steps of a member at which faults are aimed: its writes, its store's work, its proposals and its requests. */
 
+import type { MemberInfo } from "../../../host/core/configuration.js";
 import type { StateStore } from "../../../host/machine/machine.js";
 import type { Facts } from "../../../host/member/directory/replica-record.js";
 import { RECORD_FILE } from "../../../host/member/directory/replica-record.js";
@@ -9,6 +10,8 @@ import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { isPartial } from "../../../host/storage/fs/snapshot-names.js";
 import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
 import type { ProcessWatcher } from "../replicas/context.js";
+import { before } from "./before.js";
+import { type Violate, watchDecisions } from "./decisions.js";
 
 const REQUESTS = new Map<number, string>([
   [RequestKind.STATE, "a piece of a copy"],
@@ -39,12 +42,15 @@ export interface StepListener {
   pass(step: string, staysSlow?: boolean): Promise<void> | undefined;
 }
 
-/** Reports the steps of one process at which faults can be aimed. */
+/** Reports the steps of one process at which faults can be aimed, and checks its decisions. */
 export class Steps implements ProcessWatcher {
   /** For each write of the record that has yet to begin, the first fact that it changes. */
   readonly #changed: (string | undefined)[] = [];
 
-  constructor(private readonly listener: StepListener) {}
+  constructor(
+    private readonly listener: StepListener,
+    private readonly violate: Violate,
+  ) {}
 
   /** Reports each sync of a new record or snapshot as a step. */
   watchDisk(disk: FileSystem): void {
@@ -69,31 +75,23 @@ export class Steps implements ProcessWatcher {
     };
   }
 
-  watchReplica({ node, operations }: RunningReplica): void {
+  watchReplica(replica: RunningReplica): void {
+    watchDecisions(replica, this.violate);
+    const { node, operations } = replica;
     const { record } = operations.parts;
     const mark = (step: string | undefined) => step && this.listener.mark(step);
     before(record, "update", (change: Partial<Facts>) => this.#changed.push(Object.keys(change)[0]));
     before(node, "propose", (entry: Uint8Array) => mark(ENTRIES.get(kindOfEntry(entry) ?? 0)));
     before(node, "addMember", () => mark("the entry of a new member"));
     before(node, "removeMember", () => mark("the entry of a removal"));
-    before(node, "reconfigure", () => mark("the entry of a replacement"));
+    before(node, "reconfigure", (target: readonly MemberInfo[]) => {
+      const promotes = target.some(({ id, roles }) => roles !== node.roles(id));
+      mark(promotes ? "the entry of a replacement" : "the entry of a removal");
+    });
     before(node.requests, "request", (_: number, kind: number) => mark(REQUESTS.get(kind)));
   }
 }
 
 function nameOf(fact: string | undefined): string | undefined {
   return Object.entries(ROUTINE_FACTS).find(([, facts]) => facts.includes(fact as string))?.[0] ?? fact;
-}
-
-/** Calls a listener before each call of an object's method. */
-export function before<Name extends string, Parameters extends unknown[]>(
-  object: Record<Name, (...parameters: never[]) => unknown>,
-  name: Name,
-  listener: (...parameters: Parameters) => unknown,
-): void {
-  const method = object[name];
-  object[name] = (...parameters) => {
-    listener(...(parameters as unknown[] as Parameters));
-    return method.apply(object, parameters);
-  };
 }

@@ -72,7 +72,8 @@ export class ReplicaWorld extends World implements ReplicaContext {
   }
 
   totals(): WorldTotals {
-    return { commits: this.leader()?.node.status.commit ?? 0, operations: 0, answered: 0 };
+    const commits = Math.max(...this.hosts.map(({ replica }) => replica?.node.status.commit ?? 0));
+    return { commits, operations: 0, answered: 0 };
   }
 
   leader(): RunningReplica | undefined {

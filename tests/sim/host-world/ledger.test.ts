@@ -23,6 +23,7 @@ async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes:
     const settings = { seed, nodes: 3, clients: 1, thinking: 200, snapshotEntries, steps, replicas };
     const result = await runHostWorld({ ...settings, faults: parseHostFaults(faults) });
     expect(result.detail, `seed ${seed}`).toBeNull();
+    expect(result.commits).toBeGreaterThan(0);
     for (const probe of Object.keys(result.probes)) missed.delete(probe);
   }
   expect([...missed]).toEqual([]);
@@ -43,6 +44,8 @@ describe("a world of replicas", () => {
     ["mix-up", {}, ["mix-ups refused"]],
     ["split:10,kill,power,snapshot,drop", {}, ["split members stopped", "notice: resynced", "resyncs overruled"]],
     ["split:10", {}, ["sources of resyncs replaced"]],
+    ["split:10", { bundles: "founded" }, ["lasting causes removed: a setting", "lasting causes removed: a bundle"]],
+    ["deploy:10,snapshot", { bundles: "founded" }, ["notice: snapshot-damaged"]],
     ["skip,kill,power,partition", {}, ["wrong indexes refused", "retries of skipped commands refused"]],
     ["skip", {}, ["commands skipped on some members", "notice: skip-differs"]],
     ["clock:10", {}, ["notice: clock-ahead"]],

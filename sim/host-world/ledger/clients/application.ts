@@ -6,12 +6,12 @@ import { RaftError } from "../../../../host/node/errors.js";
 import type { OutboxContext } from "../../../../host/replica/outbox/options.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import type { Rng } from "../../kernel/rng.js";
+import { before } from "../before.js";
 import { PROCESS_ENDED } from "../faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { withParity } from "../machine.js";
 import type { Oracle } from "../oracle.js";
 import { mayLoseWrites } from "../settings.js";
-import { before } from "../steps.js";
 
 const OUTBOX = { pending: "pending", done: "sent", failed: "failed", concurrency: 3, timeout: 400 };
 /** The ms after which a live query that has failed is opened again. */
@@ -78,10 +78,10 @@ export class Application {
       const { host, job, oracle, replica } = run;
       const { isLeader, term } = replica.node;
       if (job !== undefined && (!isLeader || term !== job.token)) job.deposedAt ??= milliseconds;
-      if (job?.signal.aborted === false && this.#isLongAgo(host, job.deposedAt ?? milliseconds))
+      const isDeposed = this.#isLongAgo(host, job?.deposedAt ?? milliseconds);
+      if (isDeposed && job?.signal.aborted === false)
         this.#violate(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
-      const isSending = !isLeader && [...run.sending].some(({ aborted }) => !aborted);
-      if (isSending && this.#isLongAgo(host, job?.deposedAt ?? milliseconds))
+      if (isDeposed && !isLeader && [...run.sending].some(({ aborted }) => !aborted))
         this.#violate(run, "outbox", "goes on with a send after its term");
       if (!isLeader) continue;
       if (run.led?.term !== term) run.led = { term, index: oracle.lastIndex };

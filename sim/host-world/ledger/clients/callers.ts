@@ -40,7 +40,7 @@ export class Callers {
       (host) => this.#appendAndSee(host),
       (host) => (world.settings.replicas.isApplication ? this.#appendWithKey(host, random) : this.append(host)),
       (host) => this.read(host, parity()),
-      (host) => (random.oneIn(2) ? this.#watchOnce(host, parity()) : this.#readOwn(host)),
+      (host) => (random.oneIn(2) ? this.#watchOnce(host, parity()) : this.readOwn(host)),
     ];
     const evicts = random.oneIn(10);
     while (isServing()) {
@@ -90,7 +90,7 @@ export class Callers {
   }
 
   /** Checks that a local query has all items that its member acknowledged, even after a restart without lost writes. */
-  #readOwn(host: LedgerHost): Promise<Ending> {
+  readOwn(host: LedgerHost): Promise<Ending> {
     const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
     return this.read(host, undefined, mayLoseWrites(this.world.settings) ? [] : own);
   }

@@ -1,7 +1,6 @@
 /** The operator changes a program without bundles. That must change no outcome, and stop no member for good. */
 
 import type { LedgerHost } from "../host.js";
-import { SNAPSHOT_FAULTS } from "../settings.js";
 import { mend } from "./resyncs.js";
 import type { Task } from "./task.js";
 
@@ -19,17 +18,8 @@ async function edit(task: Task, host: LedgerHost): Promise<void> {
   if (up === undefined) return;
   task.report("deploy", `member ${host.id} restarts with edited code`);
   const { applied } = up.node.status;
-  const { faults, replicas } = world.settings;
-  const mayFail = replicas.isAimed === true || SNAPSHOT_FAULTS.some((fault) => faults.has(fault));
-  const stop = () =>
-    up.stop().then(
-      () => host.up === up,
-      () => false,
-    );
-  // No snapshot begins while a change of the members is uncommitted.
-  const wasStable = world.operator.watchMembers();
-  const isClean = random.oneIn(2) && (await Promise.race([stop(), host.ended])) === true;
-  host.edit = { upTo: applied, mayReplay: !isClean || mayFail || !wasStable() };
+  const isSaved = random.oneIn(2) && (await task.stopCleanly(host));
+  host.edit = { upTo: applied, mayReplay: !isSaved };
   host.end("kill");
   await world.sleep(2 * TRIAL_MS);
   host.end("kill");

@@ -78,8 +78,12 @@ export class Members {
       } catch (error) {
         if (!(error instanceof StoppedError)) throw error;
       }
-      // Unlike `leave()`, a removal does not wait until another member has a state.
-      if (world.members.some(isEstablished)) await world.leader()?.node.removeMember(id);
+      // The leader takes a member that it cannot reach for lost. The operator knows better, and heeds the warning.
+      const leader = world.leader();
+      if (leader === undefined || !(leader.id === id || world.members.some(isEstablished))) return;
+      const { index: base, members } = leader.node.configuration();
+      const target = members.filter((member) => member.id !== id);
+      await leader.operations.admin.send(leader.id, { kind: "reconfigure", target, options: { base } }, REQUEST_MS);
     };
     if (!host.isLost) host.state = "leaving";
     task.report("membership", `member ${id} is removed`);

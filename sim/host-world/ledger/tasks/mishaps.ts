@@ -1,5 +1,6 @@
-/** Things that happen to a member's computer: another address, an empty volume, a wrong program, or a wrong clock. */
+/** Things that happen to a member's computer: another address, lost or damaged files, a wrong program or clock. */
 
+import { snapshotFile, snapshotIndex } from "../../../../host/storage/fs/snapshot-names.js";
 import { DIRECTORY } from "../../disk/directory.js";
 import { MixUps, OTHER_ID, OTHER_MACHINE } from "../../disk/mix-ups.js";
 import { Mount } from "../../disk/mount.js";
@@ -41,6 +42,28 @@ export async function emptyVolume(task: Task): Promise<LedgerHost | undefined> {
   await task.world.sleep(VISIT_MS);
   host.isLost = true;
   return host;
+}
+
+/** Restarts a member with a damaged newest snapshot, so that it falls back on its older one. */
+export async function damageSnapshot(task: Task): Promise<void> {
+  const { world } = task;
+  const host = task.pickMember();
+  // The log does not lead up to a snapshot from the leader, so the member takes one of its own.
+  const older = host.up?.node.status.snapshotIndex ?? 0;
+  const taken = await world.within(VISIT_MS, async () => host.up?.node.snapshot());
+  const newest = (taken.kind === "ok" && taken.value?.index) || 0;
+  if (world.operator.hasOverlap || older === 0) return;
+  host.end("kill");
+  host.tool = async (incarnation) => {
+    const disk = new Mount(host.volume, incarnation);
+    const indexes = disk.list(DIRECTORY).flatMap((name) => snapshotIndex(name) ?? []);
+    if (String(indexes.sort((one, other) => one - other)) !== String([older, newest])) return;
+    world.log(`the snapshot of member ${host.id} at index ${newest} is damaged`);
+    const file = disk.open(snapshotFile(DIRECTORY, newest), "update");
+    file.truncate(file.size() >> 1);
+    await file.sync();
+    file.close();
+  };
 }
 
 /** Stops a member, and gives its directory and its backup to other programs. */

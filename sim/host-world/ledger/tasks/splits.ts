@@ -1,5 +1,6 @@
 /** Some members compute other values for a while, as another release of Node would. A resync mends that. */
 
+import { LEADERS_SNAPSHOT } from "../host.js";
 import { completedSource, mend, order } from "./resyncs.js";
 import type { Task } from "./task.js";
 
@@ -32,21 +33,28 @@ export async function split(task: Task): Promise<void> {
   unfit?.drifts.pop();
   unfit?.end("kill");
   const ordersEarly = changesMind && unfit === undefined && task.joined.length > 2;
-  if (ordersEarly) await random.pick([overrule, loseSource])(task);
+  const wasStable = world.operator.watchMembers();
+  // That resync voids the outcomes so far. Only a new member or the leader's snapshot can carry a difference past it.
+  const hasSpread = () => ordersEarly && (!wasStable() || oracle.told.has(LEADERS_SNAPSHOT));
+  if (ordersEarly) await random.pick([overrule, loseSource])(task, wasStable);
   // A member compares only the outcomes since its start.
   const haveRestarted = () => world.members.every(({ storedAt }) => storedAt >= first);
-  await mend(task, { unfit, isSilent: () => !changesOutcomes || ordersEarly || haveRestarted() });
+  await mend(task, { unfit, isSilent: () => !changesOutcomes || hasSpread() || haveRestarted() });
   task.pickMember().end("kill");
   world.probe("splits mended");
 }
 
+/** Picks the source of a first resync, and among the other members that of a second one. */
+function pickSources(task: Task) {
+  const first = task.pickMember();
+  const others = task.joined.filter((host) => host !== first);
+  return { first, others, source: task.random.pick(others) };
+}
+
 /** Gives a resync order to a member that is cut off. The others then complete a later one, which must stand. */
-async function overrule(task: Task): Promise<void> {
+async function overrule(task: Task, wasStable: () => boolean): Promise<void> {
   const { world } = task;
-  const wasStable = world.operator.watchMembers();
-  const lone = task.pickMember();
-  const others = task.joined.filter((host) => host !== lone);
-  const source = task.random.pick(others);
+  const { first: lone, others, source } = pickSources(task);
   world.network.isolate(
     [lone.id],
     others.map(({ id }) => id),
@@ -65,12 +73,9 @@ async function overrule(task: Task): Promise<void> {
 }
 
 /** Kills the source of a resync at once. While it stays down, the others must follow an order with another source. */
-async function loseSource(task: Task): Promise<void> {
+async function loseSource(task: Task, wasStable: () => boolean): Promise<void> {
   const { world } = task;
-  const wasStable = world.operator.watchMembers();
-  const lost = task.pickMember();
-  const others = task.joined.filter((host) => host !== lost);
-  const source = task.random.pick(others);
+  const { first: lost, others, source } = pickSources(task);
   if (!(await order(task, lost, source))) return;
   lost.stayDown(Number.POSITIVE_INFINITY);
   // Another task may need the lost member, and so may a majority.

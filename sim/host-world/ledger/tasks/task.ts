@@ -1,9 +1,11 @@
 /** One task of the operator, and the means that all tasks share. Members may come, go and crash at any of its waits. */
 
+import { succeeds } from "../../../../host/base/runtime.js";
 import type { Rng } from "../../kernel/rng.js";
 import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import type { LedgerCode } from "../machine.js";
+import { SNAPSHOT_FAULTS } from "../settings.js";
 
 /** The ms between two checks of a condition that the operator waits for. */
 export const POLL_MS = 100;
@@ -50,6 +52,17 @@ export class Task {
       if (await isMet()) return true;
     }
     return false;
+  }
+
+  /** Stops a replica, and leaves it to the caller to end its process. Returns whether it must have saved its state. */
+  async stopCleanly(host: LedgerHost): Promise<boolean> {
+    const { up } = host;
+    const { faults, replicas } = this.world.settings;
+    const mayFail = replicas.isAimed === true || SNAPSHOT_FAULTS.some((fault) => faults.has(fault));
+    // No snapshot begins while a change of the members is uncommitted.
+    const wasStable = this.world.operator.watchMembers();
+    const hasStopped = up !== undefined && (await Promise.race([succeeds(up.stop()), host.ended])) === true;
+    return hasStopped && host.up === up && !mayFail && wasStable();
   }
 
   /** Restarts members with a release, one after the other. A member that is still joining needs the active one. */
