@@ -88,10 +88,13 @@ export class Rehearsals {
     return this.#hasGivenUp || (state.name === "failed" && now < state.until + delay);
   }
 
-  /** Whether a rehearsal would now end a stream, because it reopens the store with the code of another bundle. */
+  /** Whether a rehearsal may now end a stream: it reopens the store for another bundle, or for several scripts. */
   get #interruptsStream(): boolean {
-    const { interpreter, queue, store } = this.#context;
-    return queue.isStreaming && store.durability !== undefined && interpreter.versions.hasBundles;
+    const { interpreter, machine, queue, store } = this.#context;
+    const { hasBundles, version } = interpreter.versions;
+    return (
+      queue.isStreaming && store.durability !== undefined && (hasBundles || machine.needsSteps?.(version) === true)
+    );
   }
 
   get #hasGivenUp(): boolean {

@@ -46,7 +46,7 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
       remoteLeader: remoteLeaderOf(replica),
       identity: () => operations.parts.record.identity,
       now: () => SYSTEM_RUNTIME.now(),
-      expectCapable: async (added, all) => {
+      expectCapable: async (added, all, force) => {
         // Only a join checks the new member's machine and data.
         if (added.length > 0)
           throw new ClusterError("bad change", "a replica adds itself: start it with the option join");
@@ -55,6 +55,7 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
             "bad change",
             "replicas know no HTTP addresses: to move one, restart it with its new address",
           );
+        await operations.expectStateAmong(all, force);
       },
     }),
   ];

@@ -83,6 +83,34 @@ const RECOVERIES: readonly Row[] = [
     "host/recovery/records.ts", "Number(index) <= before.lastIndex && failure", "failure"],
 ];
 
+// biome-ignore format: a table
+const MOVES: readonly Row[] = [
+  ["loses-its-source-to-a-removal", "The only member with a state is not removed.", "is not removed",
+    "host/replica/operations/operations.ts", "haveOnlyState(leaving)", "haveOnlyState([])"],
+  ["loses-its-source-to-a-successor", "A successor has its copy before the only state goes.", "is replaced only",
+    MEMBERSHIP, "haveOnlyState([replaces])", "haveOnlyState([])"],
+  ["is-spared-by-unknown-peers", "A new member that knows no peers keeps waiting.", "knows the members",
+    PROGRAMS, "(isComplete && !", "(!"],
+  ["needs-earlier-code", "A copied store starts without the code of earlier versions.", "without previous",
+    "host/replica/cluster/store-position.ts", "copiedVersion: version", "copiedVersion: 0 * version"],
+  ["in-memory-is-lost", "A new member whose disk lacks its copy takes another.", "copies again",
+    PROGRAMS, "joinedAt > 0", "joinedAt < 0"],
+];
+
+// biome-ignore format: a table
+const RECIPES: readonly Row[] = [
+  ["must-precede-a-fix", "A member that differs checks its bundle.", "lets a fix",
+    "host/replica/start/phases.ts", "node.catchUp()", 'node.read("index")'],
+  ["forestalls-the-choice", "A member remembers that states have differed.", "copies nobody",
+    "host/replica/divergence/edit-detector.ts", "differing.includes(id) || differing.includes(peer) ||", ""],
+  ["from-the-leader-leaves-no-backup", "A state that may be chosen is saved from a snapshot.", "leader's snapshot",
+    "host/replica/state/interpreter.ts", "head.index > this.heldIndex", "false"],
+  ["leaves-an-alarm", "A resync without a digest ends the alarm.", "loses its alarm",
+    "host/replica/divergence/resync.ts", "node.clearAlarm()", "node.roles()"],
+  ["is-ended-by-rehearsals", "The retry of a rehearsal waits for a snapshot.", "lets a backup",
+    "host/replica/upgrades/rehearsals.ts", "state.until + delay", "state.until + 0 * delay"],
+];
+
 function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
   return rows.map(([name, rule, title, file, text, instead]) => ({
     name: `replica-copy-${name}`,
@@ -99,5 +127,7 @@ function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
 export const COPY_MUTANTS: readonly HostMutant[] = [
   ...mutantsOf(TRANSFERS, "replica/copying/transfers"),
   ...mutantsOf(JOINS, "replica/copying/joins"),
+  ...mutantsOf(MOVES, "replica/copying/moves"),
+  ...mutantsOf(RECIPES, "replica/divergence/recipes"),
   ...mutantsOf(RECOVERIES, "recovery/stopped-member"),
 ];

@@ -80,6 +80,26 @@ it("no member cancels an activation because of a removal that is not committed",
   expect([cluster.versions, cluster.failures]).toEqual([[2, 2, 2], []]);
 });
 
+it.each(["start", "reconnect"])("commands go on if the operator follows the hint to %s a member", async (remedy) => {
+  const cluster = new Copies(3);
+  const cutOff = (id: number) => {
+    if (cluster.isolated.size === 0 && !cluster.member(id).isLeader) cluster.isolated.add(id);
+    return false;
+  };
+  await cluster.found(cluster.shop(), upgradeOf(cluster, cutOff));
+  await cluster.until(() => cluster.told.includes("Commands wait for its result"));
+  const [leader, [lost = 0]] = [await cluster.leader(), cluster.isolated];
+  const other = 6 - leader.id - lost;
+  cluster.drops = (from, _, bytes) =>
+    from === leader.id && leader.node.status.changePending && !Buffer.from(bytes).includes("standing");
+  leader.node.removeMember(lost).catch(() => undefined);
+  await cluster.until(() => cluster.told.includes("start or reconnect the unreachable members"));
+  if (remedy === "start") await cluster.crash(other).then(() => cluster.start(cluster.shop(), other));
+  cluster.drops = () => false;
+  await cluster.command(leader.id, "add", "second");
+  expect(await cluster.linesOf(other)).toEqual(["first", "second"]);
+});
+
 it.each(["passed", "copied"])("the only member that has %s a migration leaves once a peer has it", async (way) => {
   const cluster = new Copies(3);
   const rehearsed = new Set<number>();

@@ -2,6 +2,7 @@
 
 import type { Machine } from "../../../../host/index.js";
 import { type Facts, ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { OutcomeFile } from "../../../../host/replica/state/outcome-file.js";
 import { OUTCOMES_FILE } from "../../../../host/replica/state/outcome-journal.js";
 import type { FileSystem, WalFile } from "../../../../host/storage/fs/file-system.js";
@@ -55,6 +56,17 @@ export class Deployment extends VirtualCluster {
   async remove(id: number): Promise<void> {
     await this.sleep(1000);
     await this.settle((await this.until(() => this.#leader)).node.removeMember(id));
+  }
+
+  /** Gives the leader the order of `metalraft remove`. */
+  async orderRemoval(id: number, force = false): Promise<void> {
+    const { node, operations } = (await this.until(() => this.#leader)) as unknown as RunningReplica;
+    await this.sleep(50);
+    const { index: base, members } = node.configuration();
+    const target = members.filter((member) => member.id !== id);
+    await this.settle(
+      operations.admin.send(node.status.id, { kind: "reconfigure", target, options: { base, force } }, 5000),
+    );
   }
 
   get #leader() {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { defineMachine, type ReplicaOptions, startReplica } from "../../../../host/index.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { serveReplica } from "../../../../host/server/index.js";
 import { ignorePauses, until } from "../../../support/clocks.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
@@ -97,4 +98,20 @@ it("resync warns of a source that is the one that differs, asks only on a termin
   const restore = join(directory, "data-1", "before-resync-1.backup");
   const restored = await startThree(claimOf, (id) => ({ data: join(directory, `restored-${id}`), restore }));
   expect(await Promise.all(restored.map(({ queries }) => queries.owner()))).toEqual([7, 7, 7]);
+});
+
+it("remove refuses the only member with a state, and warns if that member is down", async () => {
+  const replicas = await startThree((id) => id);
+  const [first, second] = replicas;
+  const served = await Promise.all(replicas.map((replica) => serveReplica(replica, { listen: "127.0.0.1:0" })));
+  for (const each of served) onTestFinished(() => each.stop());
+  const remove = (through: number) => runCli(["remove", "1", "--node", `127.0.0.1:${served[through - 1]?.port}`]);
+  await first.commands.claim();
+  vi.spyOn(first.node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
+  await (first as unknown as RunningReplica).operations.resync(1, 10_000);
+  await until(() => first.isLeader);
+  expect((await remove(1)).stderr).toContain("has copied the state of member 1");
+  expect(second.members).toHaveLength(3);
+  await first.stop();
+  expect(await remove(2)).toMatchObject({ code: 0, stderr: expect.stringContaining("keep the data of node 1") });
 });
