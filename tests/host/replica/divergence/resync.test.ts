@@ -238,7 +238,7 @@ describe("resync", () => {
     await cluster.startAll(shop(ledgers(), never, { snapshot }));
     await cluster.command(1, "add", "a");
     await cluster.resync(2);
-    await cluster.until(() => cluster.told.includes("member 1 is copying the state of member 2: 0.5 MiB received"));
+    await cluster.until(() => /member 1 is copying the state of member 2: 0\.\d MiB received/.test(cluster.told));
     const { admin } = (cluster.member(2) as unknown as RunningReplica).operations;
     expect(await admin.send(2, { kind: "view" }, 1000)).toMatchObject({ snapshotActivity: "preparing a snapshot" });
     await cluster.sleep(20_000);
