@@ -4,8 +4,9 @@
  *   npm run evidence                           what is there, and what is missing
  *   npm run evidence -- campaign mutants       produces these pieces
  *   npm run evidence -- --missing --jobs 2     produces all that are missing
+ *   npm run evidence -- replicas --seed 5000 --runs 1000      or --minutes 10: other seeds for the replicas
  *
- * Exit status 0: nothing is missing, or all requested pieces were written. 1: otherwise.
+ * Exit status 0: nothing is missing, or all requested pieces have passed. 1: otherwise.
  */
 
 import { parseArgs } from "node:util";
@@ -36,17 +37,26 @@ function pieceNamed(name) {
 async function main() {
   const { positionals, values } = parseArgs({
     allowPositionals: true,
-    options: { missing: { type: "boolean" }, jobs: { type: "string", default: "1" } },
+    options: {
+      missing: { type: "boolean" },
+      jobs: { type: "string", default: "1" },
+      seed: { type: "string" },
+      runs: { type: "string" },
+      minutes: { type: "string" },
+    },
   });
   const named = positionals.map(pieceNamed);
   if (!/^[1-9]\d*$/.test(values.jobs)) throw new Error(`--jobs is ${values.jobs}, and must be 1 or more`);
+  const { jobs, missing, ...seeds } = values;
+  if (Object.keys(seeds).length > 0 && String(positionals) !== "replicas")
+    throw new Error('--seed, --runs and --minutes apply only to the evidence "replicas": name it alone');
   await install();
   await buildOrThrow();
   const core = builtCore();
-  const wanted = new Set([...named, ...(values.missing ? missingPieces(core) : [])]);
+  const wanted = new Set([...named, ...(missing ? missingPieces(core) : [])]);
   if (wanted.size === 0) return report(core);
   let ok = true;
-  for (const piece of wanted) ok = (await produce(piece, core, values.jobs)) && ok;
+  for (const piece of wanted) ok = (await produce(piece, core, jobs, seeds)) && ok;
   return ok;
 }
 

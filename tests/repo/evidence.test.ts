@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { builtCore, coreRow, DIRECTORY, missingPieces, PIECES, ROOT } from "../../host/tools/evidence/pieces.mjs";
+import { summarizeReplicas } from "../../host/tools/evidence/replicas.mjs";
 
 const HINT = "`npm run evidence` says what is missing, and how to produce it";
 
@@ -28,4 +29,20 @@ describe("the evidence", () => {
     const other = core.slice(0, 12).padEnd(core.length, "0");
     expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
   });
+});
+
+it("the report on replicas names failures, limits and missed paths, and no other counters", () => {
+  const summary = summarizeReplicas({
+    seed: 5,
+    runs: 1000,
+    virtualMs: 0,
+    operations: 0,
+    slowestRecovery: 0,
+    probes: { "limit: no digest": 3, "sessions evicted": 9 },
+    missed: ["replicas moved"],
+    troubles: [],
+    failures: [{ seed: 7, rule: "history", detail: "member 2 differs\nits story" }],
+  });
+  expect(summary).toMatch(/1 of 1,000 runs.*Seed 7 breaks `history`: member 2.*replicas moved.*no digest \| 3/s);
+  expect(summary).not.toMatch(/evicted|its story/);
 });

@@ -5,12 +5,14 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { summarizeMutants } from "./mutant-summary.mjs";
+import { summarizeReplicas } from "./replicas.mjs";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 export const DIRECTORY = "docs/evidence";
 
 /** The digits of a core's sha256 in file names. */
 const DIGITS = 12;
+const DAY_MINUTES = 1440;
 const CLI = "dist/host/cli/main.js";
 const MUTANTS = "host/tools/mutants.mjs";
 
@@ -18,8 +20,10 @@ const MUTANTS = "host/tools/mutants.mjs";
  * @typedef {object} Production
  * @property {string} jobs the number of workers
  * @property {string} scratch a directory for intermediate files, from the root
- * @property {(name: string, args: string[]) => Promise<string>} run runs Node with arguments and returns its standard output,
- *   which is also kept in `scratch` under the name. A step that has succeeded on this core and commit is not repeated.
+ * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the replicas' runs
+ * @property {(name: string, args: string[], reportsFailures?: boolean) => Promise<string>} run runs Node with arguments
+ *   and returns its standard output, which is also kept in `scratch` under the name. A step that has succeeded on this
+ *   core and commit is not repeated. With `reportsFailures`, the JSON of a step that has failed is returned too.
  *
  * @typedef {object} Piece
  * @property {string} name
@@ -30,13 +34,6 @@ const MUTANTS = "host/tools/mutants.mjs";
 
 /** @param {string} text */
 const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
-
-const ABOUT_REPLICAS =
-  "The workers share 60 minutes. [The simulators](../reference/simulators.md#replicas) describes the tasks, the " +
-  "disturbances and the rules, and " +
-  "[what the world leaves out](../reference/simulators.md#what-the-world-leaves-out). " +
-  "The lines that begin with `limit` count how often a run has met a documented limit. " +
-  "Counters that stayed at 0 are left out.";
 
 const ABOUT_BOARDS =
   "The workers share 30 minutes. Each seed runs five simulated boards under WAMR, whose operator changes the members " +
@@ -106,10 +103,12 @@ export const PIECES = [
     name: "replicas",
     title: "A campaign of replicas",
     isOfCore: false,
-    produce: async ({ jobs, run, scratch }) => {
-      const flags = `--host --replicas --campaign --minutes ${60 / Number(jobs)} --verbose --jobs ${jobs}`.split(" ");
-      const report = await run("replicas", [CLI, "sim", ...flags, "--seed", "1", "--out", `${scratch}/failures`]);
-      return `${ABOUT_REPLICAS}\n\n${block(report.replace(/^ {2}.* 0\n/gm, ""))}`;
+    produce: async ({ jobs, run, scratch, seeds }) => {
+      const { runs, seed = "1", minutes = runs === undefined ? 60 / Number(jobs) : DAY_MINUTES } = seeds;
+      const extent = `--seed ${seed} --minutes ${minutes}${runs === undefined ? "" : ` --runs ${runs}`}`;
+      const flags = `--host --replicas --campaign ${extent} --json --jobs ${jobs} --out ${scratch}/failures`.split(" ");
+      const name = `replicas${extent.replaceAll(" ", "")}`;
+      return summarizeReplicas(JSON.parse(await run(name, [CLI, "sim", ...flags], true)));
     },
   },
   {

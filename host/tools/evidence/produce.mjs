@@ -1,4 +1,4 @@
-/** Runs the commands of one piece of evidence, and writes its report if all of them succeed. */
+/** Runs the commands of one piece of evidence, and writes its report. */
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,7 +16,9 @@ function git(...args) {
 }
 
 /** A command of the evidence failed. */
-class StepError extends Error {}
+class StepError extends Error {
+  output = "";
+}
 
 /**
  * @param {string[]} args
@@ -28,32 +30,39 @@ async function runStep(args, file) {
   const [output, [status]] = await Promise.all([text(child.stdout), once(child, "close")]);
   const kept = status === 0 ? file : `${file}.failed`;
   writeFileSync(kept, output);
-  if (status !== 0) throw new StepError(`that ended with exit status ${status}; its output is in ${kept}`);
-  return output;
+  if (status === 0) return output;
+  throw Object.assign(new StepError(`that ended with exit status ${status}; its output is in ${kept}`), { output });
 }
 
 /**
  * @param {import("./pieces.mjs").Piece} piece
  * @param {string} core
  * @param {string} jobs
- * @returns {Promise<boolean>} whether the report was written
+ * @param {import("./pieces.mjs").Production["seeds"]} seeds
+ * @returns {Promise<boolean>} whether all commands have succeeded
  */
-export async function produce(piece, core, jobs) {
+export async function produce(piece, core, jobs, seeds) {
   const commit = git("rev-parse", "--short", "HEAD");
   const isClean = git("status", "--porcelain", "--", ".", `:!${DIRECTORY}`) === "";
   const scratch = `build/evidence/${core.slice(0, 12)}-${commit}`;
   mkdirSync(join(ROOT, scratch), { recursive: true });
   /** @type {string[]} */
   const commands = [];
+  let hasPassed = true;
   /** @type {import("./pieces.mjs").Production["run"]} */
-  const run = async (name, args) => {
+  const run = async (name, args, reportsFailures = false) => {
     const file = join(ROOT, scratch, `${name}.out`);
     commands.push(`node ${args.join(" ")}`);
-    return isClean && existsSync(file) ? readFileSync(file, "utf8") : runStep(args, file);
+    if (isClean && existsSync(file)) return readFileSync(file, "utf8");
+    return runStep(args, file).catch((error) => {
+      if (!reportsFailures || !(error instanceof StepError) || !error.output.includes('"failures"')) throw error;
+      hasPassed = false;
+      return error.output;
+    });
   };
   let body;
   try {
-    body = await piece.produce({ jobs, run, scratch });
+    body = await piece.produce({ jobs, run, scratch, seeds });
     if (builtCore() !== core) throw new StepError("the core was built again meanwhile: use a separate checkout");
   } catch (error) {
     if (!(error instanceof StepError)) throw error;
@@ -84,5 +93,5 @@ export async function produce(piece, core, jobs) {
   const { wrap } = await import("../docs/wrap.mjs");
   writeFileSync(join(ROOT, fileOf(piece, core)), wrap(`${report.join("\n")}\n`));
   progress(`wrote ${fileOf(piece, core)}`);
-  return true;
+  return hasPassed;
 }
