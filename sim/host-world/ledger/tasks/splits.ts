@@ -1,6 +1,6 @@
 /** Some members compute other values for a while, as another release of Node would. A resync mends that. */
 
-import { LEADERS_SNAPSHOT } from "../host.js";
+import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
 import { completedSource, mend, order } from "./resyncs.js";
 import type { Task } from "./task.js";
 
@@ -55,6 +55,8 @@ function pickSources(task: Task) {
 async function overrule(task: Task, wasStable: () => boolean): Promise<void> {
   const { world } = task;
   const { first: lone, others, source } = pickSources(task);
+  const rankOf = ({ replica }: LedgerHost) => replica?.operations.parts.record.facts.resync?.term ?? 0;
+  const rank = Math.max(...task.joined.map(rankOf));
   world.network.isolate(
     [lone.id],
     others.map(({ id }) => id),
@@ -65,7 +67,8 @@ async function overrule(task: Task, wasStable: () => boolean): Promise<void> {
     (await task.until("a later order", () => source.up?.leader && order(task, source, source), PATIENCE_MS)) &&
     (await task.until("the end of a resync", () => completedSource(others) === source.id, PATIENCE_MS));
   world.network.heal();
-  if (!isOverruled) return;
+  // Another fault may have left the later order without a majority too. Then either order may stand.
+  if (!isOverruled || rankOf(source) <= rank) return;
   await task.until("the end of a resync", () => !wasStable() || completedSource(world.members), 3 * PATIENCE_MS);
   if (wasStable() && completedSource(world.members) === lone.id)
     world.violate("resync", `the order for member ${lone.id} has overruled the later one for member ${source.id}`);
