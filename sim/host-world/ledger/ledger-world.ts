@@ -181,8 +181,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       this.#standings.watchEntries(host, replica, process.isAlive);
       this.#standings.watchHandOvers(host, replica);
       this.#application.start(host, replica, runtime);
-      // The member is still replaying its log, or has yet to hear that it may.
-      if (process.isRestart) host.after(0, () => this.spawn(this.callers.readOwn(host)));
+      // The member has yet to replay its log. A faulty query would run before a peer could pass on METALRAFT_SKIP.
+      if (process.isRestart && this.defects.size === 0) host.after(0, () => this.spawn(this.callers.readOwn(host)));
     };
     return { ...host.program(process), started };
   }
