@@ -490,7 +490,6 @@ describe.each(cores)("reads on $name", ({ make }) => {
       w.duplicate(1, 3, "READ t1");
       w.deliverOnly(1, 3, "READ t1");
       expect(first.state).toBe("answered");
-      w.commit(1);
       w.drop(3, 1);
       const second = w.read(3);
       w.drop(3, 1);

@@ -81,7 +81,6 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     const w = led();
     w.reconfigure(1, [{ id: 2 }, { id: 3, roles: VOTER | WITNESS }]);
     w.deliverAll();
-    w.rounds(1);
     expect(w.transcript()).not.toContain("1 -> 3 TIMEOUT NOW");
     expect(w.node(2).leads).toBe(true);
   });
@@ -309,7 +308,6 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     w.drop(1, 2);
     w.mute(1, 2);
     w.deliverAll();
-    w.rounds(1);
     w.heal();
     expect(w.node(1).leads).toBe(false);
     if (!w.node(2).leads) w.elect(2);
