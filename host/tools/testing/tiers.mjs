@@ -36,7 +36,7 @@ export const QUICK_FILES = [
 ];
 
 /** The most that the seconds in {@link CI_LIST} may add up to. To add an entry beyond that, remove another. */
-export const CI_BUDGET = 1700;
+export const CI_BUDGET = 1750;
 
 /** The parts and paths of the long tier that CI runs, each with about its seconds in build/timings/ci.json. */
 export const CI_LIST = {

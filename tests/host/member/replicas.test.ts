@@ -68,7 +68,7 @@ it("a replica that is alone starts although it gains a peer and loses the lead b
 it("a leader reports an unexpected error once, and tries again", async () => {
   const cluster = new VirtualCluster(1);
   cluster.onCreated = ({ node }) => {
-    const [unexpected, read] = [new TypeError("a bug"), vi.spyOn(node, "read")];
+    const [unexpected, read] = [new TypeError("a bug"), vi.spyOn(node, "catchUp")];
     read.mockRejectedValueOnce(new NotReadyError());
     for (let times = 0; times < 4; times++) read.mockRejectedValueOnce(unexpected);
   };
