@@ -424,7 +424,7 @@ export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
     expectText("join", options.join);
     parseAddress(options.join);
     if (options.members !== undefined)
-      throw new TypeError("members founds a cluster, and join enters one: give only one");
+      throw new TypeError("members creates a cluster, and join enters one: give only one");
   }
   const member = new BoardMember(machine, options);
   await member.start();

@@ -60,7 +60,7 @@ export function founderNotice(id: NodeId, remedy: string): MemberNotice {
     kind: "join-missing",
     message:
       `member ${id} has peers, but its settings name none. If it ever starts with an empty directory, as when its ` +
-      `volume is not mounted, it founds a second cluster and acknowledges writes that the others lack: ${remedy}`,
+      `volume is not mounted, it creates a second cluster and acknowledges writes that the others lack: ${remedy}`,
   };
 }
 

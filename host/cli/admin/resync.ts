@@ -77,7 +77,7 @@ async function confirmSource(client: AdminClient, { from, json, timeout, yes }: 
   if (reply.kind !== "done" || parseBody(statusSchema, reply.body).corrupt !== true) return;
   tell(
     `warning: member ${from} is the one that differs from the majority. The others will take its state, and lose their own. ` +
-      `To mend member ${from} instead, give another member as --from`,
+      `To repair member ${from} instead, give another member as --from`,
   );
   if (yes === true || json === true || !process.stdin.isTTY || !process.stdout.isTTY) return;
   const answer = await askLine(`Replace the majority's state with that of member ${from}? [y/N] `, "add --yes");

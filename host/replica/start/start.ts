@@ -244,7 +244,7 @@ function restoreOf(
   { data, join, restore }: ReplicaOptions<PemInput>,
 ): ReplicaParts["restore"] {
   if (restore === undefined) return undefined;
-  if (join !== undefined) throw new TypeError("restore founds a cluster, and join enters one: give only one of them");
+  if (join !== undefined) throw new TypeError("restore creates a cluster, and join enters one: give only one of them");
   if (prepareRestore === undefined) throw new TypeError("restore needs files: use it in Node, Bun or Deno");
   return prepareRestore(restore, machine, data);
 }
@@ -289,7 +289,7 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
   } else if (join !== undefined) expectText("join", join);
   if (members !== undefined && join !== undefined) {
     throw new TypeError(
-      "members founds a cluster, and join enters one: give only one of them. With join, address is this member's",
+      "members creates a cluster, and join enters one: give only one of them. With join, address is this member's",
     );
   }
   if (options.replaces !== undefined) {

@@ -566,7 +566,7 @@ export class Interpreter {
   #takesFirstState({ firstState }: Activation, index: number): boolean {
     if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.V0_3) {
       throw new Error(
-        "the cluster was founded without the existing database in machine/. Move the database away, or found the cluster again with " +
+        "the cluster was created without the existing database in machine/. Move the database away, or create the cluster again with " +
           "empty directories, and start this member first",
       );
     }
