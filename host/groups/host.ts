@@ -342,7 +342,7 @@ export class GroupHost<Result> {
 
   async #remove(group: number, options: Pick<RecoverOptions, "snapshots">): Promise<void> {
     const { wal } = this.#options;
-    const store = options.snapshots ?? this.#groups.get(group)?.snapshots ?? this.#stores.of(group);
+    const store = options.snapshots ?? this.#stores.of(group) ?? this.#groups.get(group)?.snapshots;
     await this.#stopNode(group);
     wal.expectWritable();
     // The log goes last, so that it still lists a group whose removal a crash has interrupted.

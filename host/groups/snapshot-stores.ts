@@ -79,11 +79,13 @@ export class SnapshotStores {
     store.reserve?.();
     try {
       const stored = await store.open();
-      const other = this.#hasLog(group) ? undefined : this.wal.groups.find((one) => this.#mayNeed(one, stored));
+      const isUnknown = (one: number) => this.states.of(one) === "closed" && !this.#stores.has(one);
+      const suspects = this.#mayOwn(group, store, stored) ? [] : this.wal.groups.filter(isUnknown);
+      const other = suspects.find((one) => this.#continues(one, stored));
       if (other !== undefined) {
         throw new StorageError(
-          `group ${group} has no log on this host, and the snapshots in ${store.place} may be those of group ` +
-            `${other}. Add that group first, to show that it has a store of its own, or delete the files yourself`,
+          `the snapshots in ${store.place} do not fit group ${group}, and may be those of group ${other}. Add that ` +
+            "group first, to show that it has a store of its own, or delete the files yourself",
         );
       }
       for (const index of stored.toReversed()) await store.remove(index);
@@ -92,11 +94,16 @@ export class SnapshotStores {
     }
   }
 
-  /** Whether a group's store is unknown, and its log could continue one of these snapshots. */
-  #mayNeed(group: number, stored: readonly number[]): boolean {
+  #mayOwn(group: number, store: SnapshotStore, stored: readonly number[]): boolean {
+    if (this.#ownerOf(store) === group) return true;
+    if (this.of(group) instanceof DiskSnapshotStore) return false;
+    return this.wal.expectWritable().isDamaged(group) || this.#continues(group, stored);
+  }
+
+  /** Whether a group's log could continue one of these snapshots. */
+  #continues(group: number, stored: readonly number[]): boolean {
     const { compacted, last } = this.wal.expectWritable().state(group);
-    const isUnknown = this.states.of(group) === "closed" && !this.#stores.has(group);
-    return isUnknown && stored.some((index) => compacted <= index && index <= last);
+    return stored.some((index) => compacted <= index && index <= last);
   }
 
   #hasLog(group: number): boolean {

@@ -115,6 +115,8 @@ export class Engine<Result> implements NodeContext {
   /** How many ticks have begun. */
   #ticks = 0;
   #tickIsDue = false;
+  /** Election timeouts without a leader, since the node last had one or could not reach a peer. */
+  #ignoredTimeouts = 0;
   /** The newest applied entry that was used to decide the outcomes of proposals. */
   #settledIndex = 0;
   #cause: unknown;
@@ -381,7 +383,10 @@ export class Engine<Result> implements NodeContext {
     if (this.#isConnected) return;
     await this.#options.transport.start({
       message: (bytes) => this.#receive(bytes),
-      unreachable: (peer) => void this.input(() => this.core.unreachable(peer)),
+      unreachable: (peer) => {
+        this.#ignoredTimeouts = 0;
+        this.input(() => this.core.unreachable(peer));
+      },
     });
     this.#isConnected = true;
   }
@@ -402,7 +407,9 @@ export class Engine<Result> implements NodeContext {
     const { core } = this;
     const status = core.timer(this.now(), kind);
     // A member that may not campaign, such as a learner, has no other way to ask for a leader.
-    if (core.role === Role.FOLLOWER && core.leader === 0 && core.rolesOf(this.id) !== 0) this.#wakePeers();
+    const isLonely = core.role === Role.FOLLOWER && core.leader === 0 && core.rolesOf(this.id) !== 0;
+    // It asks ever more rarely, because it may have been removed without its knowledge.
+    if (isLonely && Number.isInteger(Math.log2(++this.#ignoredTimeouts))) this.#wakePeers();
     return status;
   }
 
@@ -654,6 +661,7 @@ export class Engine<Result> implements NodeContext {
       snapshots: () => this.snapshots,
       leaderChanged: (leader, term) => {
         this.hadLeader ||= leader !== 0;
+        if (leader !== 0) this.#ignoredTimeouts = 0;
         // Not from inside the flush, because the callback may want to propose.
         queueMicrotask(() => options.onLeader?.(leader, term));
       },

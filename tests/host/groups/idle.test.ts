@@ -61,6 +61,21 @@ test("a learner that starts again gets its state, and then all are silent", asyn
   expect(cluster.network.stats).toEqual(stats);
 });
 
+test("a learner that was removed in its absence wakes its group ever more rarely", async () => {
+  await cluster.member(3).host.close(2);
+  await cluster.leader(2)?.removeMember(3);
+  await cluster.idle(500);
+  let wakes = 0;
+  cluster.network.filter = (from, to) => {
+    if (from === 3 && to === 1) wakes++;
+    return true;
+  };
+  await add(3, 2);
+  await cluster.idle(3000);
+  expect(wakes).toBeGreaterThan(0);
+  expect(wakes).toBeLessThan(8);
+});
+
 test("a new node that gets a snapshot first starts again after a power failure", async () => {
   const chunks: Uint8Array[] = [];
   cluster.network.filter = (_from, _to, bytes) => {

@@ -134,6 +134,15 @@ test.each(["running", "closed", "not added since a restart"] as const)(
   },
 );
 
+test.each([true, false])("a group with a log does not delete another's snapshots (added: %s)", async (isAdded) => {
+  const node = await add(2);
+  await cluster.soon(() => node.isLeader);
+  await restart();
+  if (isAdded) await add(2).then(() => cluster.write(1, 2, "c"));
+  await expect(host().remove(2, store(1))).rejects.toThrow("may be those of group 1");
+  expect(snapshotFiles()).toHaveLength(2);
+});
+
 test("a closed group does not delete the snapshots of one that has taken its empty store", async () => {
   await CALLS.remove();
   await add(2, store(1));
