@@ -166,7 +166,8 @@ export class Attempts {
     const begun = runtime.now();
     const checkTime = this.#isCheckSlow ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
     const silence = Math.max(attemptTimeout, checkTime, this.#nextSilence);
-    const uploadTime = Math.min(uploadTimeOf(body.length), Math.ceil(BUSY_SHARE * timeout));
+    // Behind a load balancer, the probes may reach another member. So the call must keep time for a second attempt.
+    const uploadTime = Math.min(uploadTimeOf(body.length), Math.max(0, Math.ceil(BUSY_SHARE * timeout) - silence));
     const limit = this.#limitOf(member, silence);
     const connection = new AbortController();
     let resolve: (reply: Reply) => void;

@@ -104,6 +104,22 @@ describe("a large command", () => {
     expect(await timeOf(client.commands.save(text))).toBeLessThan(ms + 4000 + msFor(LARGE));
   });
 
+  it("is sent again in time if a load balancer has given only the upload to a member that hangs", async () => {
+    const { clock, link } = await serve();
+    let uploads = 0;
+    const fetch: typeof link.fetch = (url, init) =>
+      url.endsWith("/commands") && init.method === "POST" && uploads++ === 0
+        ? new Promise(() => {})
+        : link.fetch(url, init);
+    const client = connect<{ commands: { save(state: unknown, text: string): number }; queries: object }>(
+      ["http://a"],
+      { fetch },
+    );
+    onTestFinished(() => client.close());
+    expect(await clock.settle(client.commands.save("x".repeat(60_000), { timeout: 10_000 }))).toBe(1);
+    expect(uploads).toBe(2);
+  });
+
   it("that is given up does not hold the next one", async () => {
     const { client, clock, timeOf } = await serve();
     await expect(clock.settle(client.commands.save(text, { timeout: 1000 }))).rejects.toMatchObject({
