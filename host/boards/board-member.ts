@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { resolve } from "node:path";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { MemberInfo } from "../core/configuration.js";
@@ -141,7 +142,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
 
   /** Use {@link startBoardMember}. */
   constructor(machine: M, options: BoardMemberOptions) {
-    const { cluster = 1n, data, electionTimeout = 1000, id, keyFile, members = {} } = options;
+    const { cluster = 1n, electionTimeout = 1000, id, keyFile, members = {} } = options;
+    const data = resolve(options.data);
     const { onChange, onFailure, onLeader, onNotice = warnUnlessRoutine } = options;
     const files = new MachineFiles(data, machine.program);
     this.#machine = new BoardMachine(machine.program, () => this.#changed(onChange), {
