@@ -30,6 +30,9 @@ await Promise.all(replicas.map((replica) => replica.stop()));
 const before = holders();
 
 replicas = await startAll();
+let signUps = 0;
+// A call at the member that restarts may fail.
+const load = setInterval(() => replicas[++signUps % 3].commands.add(`${signUps}@example.org`).catch(() => {}), 5);
 await replicas[1].commands.erase(ada.id);
 await sleep(2 * shared.keys.lifetime);
 for (const [at, replica] of replicas.entries()) {
@@ -38,5 +41,6 @@ for (const [at, replica] of replicas.entries()) {
   await replica.stop();
   replicas[at] = await purge(startReplica, app, optionsOf(replica.id));
 }
+clearInterval(load);
 await Promise.all(replicas.map((replica) => replica.stop()));
 console.log(JSON.stringify({ before, after: holders() }));
