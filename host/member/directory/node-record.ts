@@ -30,7 +30,6 @@ export const USERS_NAME = "users";
 /** The name of the file that marks a directory of release 0.1.0, once its node.json has been rewritten. */
 export const LEGACY_DEFAULTS_NAME = "legacy-defaults";
 const MAX_ID = 0xffffffff;
-const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 
 /** How the node was started the last time, as flags have it: enough to start it again. Earlier versions did not write it, and
  * pass over it. */
@@ -95,7 +94,10 @@ export type NodeRecord = v.InferOutput<typeof recordSchema>;
 const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 
 /** Reads node.json; undefined if there is none, or it says nothing. Throws a UsageError if it cannot be read. */
-export function readNodeRecord(directory: string, fileSystem = SYSTEM_FILES): NodeRecord | undefined {
+export function readNodeRecord(
+  directory: string,
+  fileSystem: FileSystem = new NodeFileSystem(),
+): NodeRecord | undefined {
   const file = join(directory, FILE);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
   const bytes = isFromCopy ? new TextEncoder().encode(text) : readIfThere(file, fileSystem);
@@ -132,7 +134,7 @@ export function readCopies(file: string, fileSystem: FileSystem): MirroredText {
 }
 
 /** Whether node.json or its copy exists, whatever it says. A node writes them only when its log is durable. */
-export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boolean {
+export function hasNodeFile(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return readCopies(join(directory, FILE), fileSystem).text !== undefined;
 }
 
@@ -171,12 +173,16 @@ function refuseUnfinished(directory: string, command: string): never {
 }
 
 /** Marks a directory that a command is filling, so that every start refuses it until node.json is written. */
-export async function markUnfinished(directory: string, command: string, fileSystem = SYSTEM_FILES): Promise<void> {
+export async function markUnfinished(
+  directory: string,
+  command: string,
+  fileSystem: FileSystem = new NodeFileSystem(),
+): Promise<void> {
   await replaceFile(join(directory, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
 }
 
 /** Whether a power failure or damage has destroyed the contents of node.json. */
-export function isNodeRecordLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
+export function isNodeRecordLost(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return hasNodeFile(directory, fileSystem) && readNodeRecord(directory, fileSystem) === undefined;
 }
 
@@ -184,7 +190,7 @@ export function isNodeRecordLost(directory: string, fileSystem = SYSTEM_FILES): 
 export async function writeNodeRecord(
   directory: string,
   identity: NodeRecord,
-  fileSystem = SYSTEM_FILES,
+  fileSystem: FileSystem = new NodeFileSystem(),
 ): Promise<void> {
   const file = join(directory, FILE);
   const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
@@ -200,11 +206,11 @@ export async function writeNodeRecord(
 }
 
 /** Whether a node has run in this directory, which may lack its node.json. */
-export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
+export function hasLog(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return listIfThere(directory, fileSystem).some(isLogFile);
 }
 
-export function hasSnapshot(directory: string, fileSystem = SYSTEM_FILES): boolean {
+export function hasSnapshot(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return listIfThere(directory, fileSystem).some((name) => snapshotIndex(name) !== undefined);
 }
 
@@ -238,7 +244,11 @@ function isMissing(error: unknown): boolean {
 }
 
 /** Throws a UsageError if the directory's node.json names another node. */
-export function checkDirectory(directory: string, own: NodeRecord, fileSystem = SYSTEM_FILES): void {
+export function checkDirectory(
+  directory: string,
+  own: NodeRecord,
+  fileSystem: FileSystem = new NodeFileSystem(),
+): void {
   const found = readNodeRecord(directory, fileSystem);
   if (found === undefined) return;
   if (found.id !== own.id) {

@@ -68,14 +68,15 @@ export class Watches implements ChangeListener {
 
   async *#values(left: AbortController, name: string, input: unknown, options: QueryOptions & CallerOption = {}) {
     expectObject(`query "${name}" takes one input and then options, but its second argument`, options);
-    const { signal } = options;
+    const { caller, consistency, signal, timeout } = options;
     const leave = () => left.abort(signal?.reason);
     checkSignal(signal);
     if (signal !== undefined) allowManyListeners(signal);
     if (signal?.aborted === true) leave();
     signal?.addEventListener("abort", leave);
     try {
-      const results = this.results(name, input, { ...options, signal: left.signal });
+      const inherited = { consistency, timeout, ...(caller !== undefined && { caller }) };
+      const results = this.results(name, input, { ...options, ...inherited, signal: left.signal });
       for await (const { bytes } of results) yield decodeData(bytes);
     } finally {
       signal?.removeEventListener("abort", leave);

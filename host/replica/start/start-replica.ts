@@ -46,11 +46,9 @@ export function startReplica<State, C, Q, Caller = unknown>(
     prepareBundle,
     startIn,
     openWatchdog,
+    locate: resolve,
   };
-  // The program may change its working directory later. `startOn` checks the options.
-  const data: unknown = options?.data;
-  const located = typeof data === "string" && data !== "" ? { ...options, data: resolve(data) } : options;
-  return startOn(platform, machine as Machine, located) as Promise<never>;
+  return startOn(platform, machine as Machine, options) as Promise<never>;
 }
 
 async function openData(

@@ -94,6 +94,8 @@ export interface ConnectionRequest {
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions<PemInput>): Promise<ReplicaData>;
+  /** The full path of a directory. The program may change its working directory later. */
+  locate?(directory: string): string;
   /** Runs a start on a data directory, and registers its replica there. See open-directories.ts. */
   startIn?(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica>;
   /** Checks a backup that the directory will need, before anything is written. */
@@ -136,13 +138,15 @@ const OPTIONS = Object.keys({
   onNotice: 0,
 } satisfies Record<Exclude<keyof ReplicaOptions, keyof ReplicaSettings>, 0>).concat(SETTINGS);
 
-export async function startOn(
-  platform: Platform,
-  machine: Machine,
-  options: ReplicaOptions<PemInput>,
-): Promise<Replica> {
+export async function startOn(platform: Platform, machine: Machine, given: ReplicaOptions<PemInput>): Promise<Replica> {
   expectMachine("the first argument of startReplica", machine);
-  checkOptions(options);
+  checkOptions(given);
+  // A spread would lose getters and inherited options.
+  const options: ReplicaOptions<PemInput> = {
+    ...Object.fromEntries(OPTIONS.map((name) => [name, Reflect.get(given, name)])),
+    data: given.data && (platform.locate?.(given.data) ?? given.data),
+    transport: given.transport?.bind(given),
+  };
   const { data, development = false, id = 1, join } = options;
   const members = membersOf(id, options);
   if (development && (members.length > 1 || join !== undefined)) throw notAloneError();

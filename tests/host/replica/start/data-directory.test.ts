@@ -22,6 +22,12 @@ it("a relative path outlasts a change of the working directory", async () => {
   expect([fileSystem.list("."), readdirSync(other)]).toEqual([["data"], []]);
 });
 
+it("inherited options count beside a data directory", async () => {
+  const replica = await startReplica(journal, Object.create({ id: 7, data: temporaryDirectory() }));
+  onTestFinished(() => replica.stop());
+  expect(replica.id).toBe(7);
+});
+
 it("only a new directory needs a parent that can be read", async () => {
   const fileSystem = new NodeFileSystem();
   fileSystem.syncFolder = () => Promise.reject(Object.assign(new Error("permission denied"), { code: "EACCES" }));
