@@ -190,7 +190,9 @@ function hasState(status: ProgramStatus | undefined): boolean {
 
 /** Whether a member could send a state, now or once it has caught up. */
 function mayBeSource(status: ProgramStatus | undefined): boolean {
-  return status !== undefined && RIGHTS[status.standing ?? "sound"].sendsState !== "never";
+  // Before the first activation, no member has a state.
+  if (status === undefined || (status.stateIndex === 0 && replayStartOf(status) === 0)) return false;
+  return RIGHTS[status.standing ?? "sound"].sendsState !== "never";
 }
 
 /** The index up to which a new member must not run the log itself, as far as one peer knows. */

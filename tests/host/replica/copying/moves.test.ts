@@ -1,7 +1,7 @@
 /** Members that go, restart or lose their leader while a new member's copy is unfinished. */
 
 import { describe, expect, it, vi } from "vitest";
-import { defineMachine } from "../../../../host/index.js";
+import { defineMachine, NotReadyError } from "../../../../host/index.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { Copies, type Store } from "./copies.js";
 
@@ -43,6 +43,16 @@ describe("the only member with a state", () => {
     const cluster = await grow();
     const { members } = await cluster.start(cluster.shop(), 2, { contact: 1, replaces: 1 });
     expect([members.length, cluster.files(2).lines]).toEqual([1, ["first"]]);
+  });
+
+  it("does not exist before the first activation", async () => {
+    const cluster = new Copies(3);
+    cluster.onCreated = ({ node }) => void vi.spyOn(node, "catchUp").mockRejectedValue(new NotReadyError());
+    for (const id of cluster.ids) await cluster.start(cluster.shop(), id);
+    await cluster.sleep(2000);
+    const leader = await cluster.leader();
+    await cluster.orderRemoval((leader.id % 3) + 1);
+    expect([leader.members.length, leader.isReady]).toEqual([2, false]);
   });
 
   it("can be removed if it is lost", async () => {
