@@ -31,9 +31,9 @@ export type Limit =
   | "all members that have passed a migration are lost, which needs a restore"
   | "a member that joins during a roll-out lacks the active code"
   | "after a dropped entry, a command and its retry both take effect"
-  | "a crash just after a copy takes the outcome of a keyed command"
+  | "a crash just after a copy loses the outcome of a keyed command"
   | "a power failure hides that a store has skipped a command"
-  | "a failure of the disk takes the outcome of a keyed command";
+  | "a failure of the disk loses the outcome of a keyed command";
 
 /** A member's state after an entry. */
 export interface View extends Ledger {

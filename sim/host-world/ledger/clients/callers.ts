@@ -126,9 +126,9 @@ export class Callers {
     const { settings } = this.world;
     const { copiedIndex = 0 } = up?.operations.parts.record.facts ?? {};
     if (mayLoseWrites(settings) && settings.replicas.isDurable)
-      oracle.meet("a failure of the disk takes the outcome of a keyed command");
+      oracle.meet("a failure of the disk loses the outcome of a keyed command");
     else if (oracle.itemsAt((index) => index <= copiedIndex).includes(item))
-      oracle.meet("a crash just after a copy takes the outcome of a keyed command");
+      oracle.meet("a crash just after a copy loses the outcome of a keyed command");
     else this.world.violate("keys", `on member ${id}, ${message}`);
   }
 
