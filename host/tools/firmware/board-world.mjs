@@ -13,6 +13,8 @@ const MACHINES = join(ROOT, "build/firmware/machines/world");
 /** As in world.h. */
 const VERSIONS = 6;
 const DEFAULT_RUNS = 150;
+/** The default run adds these: a new board must find a leader that has moved, and a small log blocks a leader. */
+const RARE_SEEDS = [3125, 3372];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */
 const RUNS_THAT_REACH_ALL = 1000;
@@ -66,6 +68,7 @@ function readOptions(args) {
     runs: number("runs", runs),
     minutes: number("minutes", Infinity),
     jobs: number("jobs", 2),
+    rareSeeds: (values.seed ?? values.runs ?? values.minutes) === undefined ? RARE_SEEDS : [],
     isVerbose: values.verbose === true,
   };
 }
@@ -110,7 +113,7 @@ function printCounters(counters) {
  * @returns {Promise<boolean>} Whether it passed.
  */
 export async function simulateBoards(args) {
-  const { seed, runs, minutes, jobs, isVerbose } = readOptions(args);
+  const { seed, runs, minutes, jobs, rareSeeds, isVerbose } = readOptions(args);
   await buildWorld();
   /** @type {Map<string, number>} */
   const counters = new Map();
@@ -125,6 +128,7 @@ export async function simulateBoards(args) {
   };
   await Promise.all(Array.from({ length: jobs }, work));
   const each = ((seconds() * Math.min(jobs, begun)) / begun).toFixed(2);
+  for (const rare of rareSeeds) if (!(await runSeed(rare, isVerbose, counters))) failures++;
   const verdict = failures === 0 ? "no rule broken" : `${failures} FAILED`;
   console.log(`Seeds ${seed} to ${seed + begun - 1} in ${seconds().toFixed(0)} s, ${each} s for each: ${verdict}`);
   if (failures > 0) return false;

@@ -5,6 +5,9 @@
 #define RECOVERY_TIME 60000u
 #define MAX_DELAY 6000u
 #define CALL_TIME (8 * STEP)
+/* In ms: the bound on finding a member that has moved, and the time between two log lines about dropped datagrams. */
+#define SEARCH_TIME 2000u
+#define DROP_LOG_INTERVAL 10000u
 
 static int is_member(const board *own) { return mr_node_member(&leader()->node, own->id) != NULL; }
 
@@ -33,6 +36,17 @@ static void erase_stranded_boards(void) {
   }
 }
 
+/* A restarted leader has forgotten what is committed, so a follower with a smaller partition may be unable to make room for the entry
+ * that would settle it. The manual tells the operator to let another member lead. */
+static void switch_off_blocked_leader(void) {
+  board *head = leader();
+  if (head == NULL || raft(head)->commit >= raft(head)->term_index) return;
+  EACH_BOARD(each) {
+    const int is_smaller = each->node.log.entry_limit < head->node.log.entry_limit;
+    if (is_smaller && each->lacked_room_at + DROP_LOG_INTERVAL >= board_time) switch_off(head, 10000);
+  }
+}
+
 /* The first thing that keeps a board from rest; NULL if there is none. */
 static const char *unfinished(const board *own) {
   if (leader() == NULL || !is_up(own)) return "no leader is elected";
@@ -58,6 +72,7 @@ static void await_rest(void) {
     const int is_slow = board_time + RECOVERY_TIME / 2 == deadline;
     if ((is_slow && leader_lacks_file()) || !world.has_key) finish_flashing();
     if (is_slow) erase_stranded_boards();
+    if (is_slow) switch_off_blocked_leader();
     pass(200);
     is_busy = 0;
     EACH_BOARD(each) {
@@ -121,6 +136,13 @@ void check_recovery(void) {
   await_rest();
 }
 
+/* A move is a fault that outlasts its round: the log may give a new board the leader's former address, where no handshake succeeds. */
+static int must_find_leader(board *own) {
+  const board *head = leader();
+  if (head == NULL || !world.has_key || head->hardware.host <= BOARDS || mr_aead_has_session(&own->aead, head->id)) return 0;
+  return mr_peers_at(&own->hardware.peers, head->hardware.host, BOARD_PORT) != head->id;
+}
+
 static void replace(board *own) {
   const uint64_t deadline = board_time + RECOVERY_TIME;
   for (; !is_removed(own); pass(100)) {
@@ -131,6 +153,9 @@ static void replace(board *own) {
   for (pass(STEP); !is_member(own) || raft(own)->applied < raft(leader())->last; pass(100)) {
     expect(own, board_time < deadline, "it cannot join");
     join(own);
+  }
+  for (const uint64_t end = board_time + SEARCH_TIME; must_find_leader(own); pass(STEP)) {
+    expect(own, board_time < end, "it does not find a leader that has moved");
   }
   check_calls(own);
 }
