@@ -162,8 +162,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       onNotice(exposureNotice(options.listen, "keyFile"));
     this.#identityFile = new BoardIdentityFile(data);
     const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
-    this.#deployment =
-      keyFile === undefined ? undefined : this.#createDeployment({ id, cluster, send, files, onNotice });
+    if (keyFile !== undefined) this.#deployment = this.#createDeployment({ id, cluster, send, files, onNotice });
     const transport: UdpTransport = this.#createTransport(options, { cluster, onNotice }, () => clock);
     // As on a board.
     const timeout = 5 * Math.max(electionTimeout, 1000);

@@ -73,7 +73,10 @@ describe("a new member", () => {
     await cluster.roll(priced("new"), 1, 2, 3);
     let isCut = false;
     cluster.onCreated = ({ node }) => {
-      cluster.drops = (_, to) => (isCut ||= node.status.applied > 0 && node.roles() === 0) && to === 4;
+      cluster.drops = (_, to) => {
+        isCut ||= node.status.applied > 0 && node.roles() === 0;
+        return isCut && to === 4;
+      };
     };
     const joining = cluster.open(priced("new"), 4, { contact: 1 });
     await cluster.until(() => isCut);
