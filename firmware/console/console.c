@@ -326,7 +326,9 @@ static void change(mr_console *console, const char *tag, const char *verb, char 
   } else if (!is_new) {
     const int32_t status = mr_node_remove(node, id);
     if (status != METALRAFT_STATUS_NO_QUORUM) respond_with(console, tag, status);
-    else refuse(console, tag, "the cluster would lose its majority: first switch on or remove the voters that do not respond");
+    else
+      refuse(console, tag,
+             "the cluster would lose its majority: first switch on or remove the voters that do not respond");
   } else if (check_address(console, tag, rest)) {
     respond_with(console, tag, mr_node_add(node, id, rest, verb[0] == 'a'));
   }

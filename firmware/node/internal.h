@@ -68,7 +68,10 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
 /* The bytes of entries that a new log must have room for. */
 uint32_t mr_room_minimum(const metalraft_plan *plan);
-/* Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes due. */
+/*
+ * Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes
+ * due.
+ */
 int mr_room_reserve(mr_node *node, uint32_t count, uint32_t bytes);
 /* The same for the entries in a message of the core. */
 int mr_room_admits(mr_node *node, const uint8_t *message, uint32_t length);

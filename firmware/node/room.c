@@ -1,6 +1,6 @@
 /*
- * The room in the log. The core stops if an append fails, so it gets only entries that fit. The others wait for a snapshot to make
- * room: a command is BUSY, and a leader sends its message again.
+ * The room in the log. The core stops if an append fails, so it gets only entries that fit. The others wait for a
+ * snapshot to make room: a command is BUSY, and a leader sends its message again.
  */
 #include "flash_format.h"
 #include "internal.h"
@@ -12,7 +12,9 @@
 #define SPARE_BYTES (METALRAFT_ENTRY_SIZE + METALRAFT_BOARD_CONFIGURATION + RECORD_OVERHEAD)
 
 /* A snapshot is due at half of the log, and cannot cover uncommitted entries. So the other half must hold those. */
-uint32_t mr_room_minimum(const metalraft_plan *plan) { return 2 * (plan->uncommitted_bytes + plan->window_entries * RECORD_OVERHEAD); }
+uint32_t mr_room_minimum(const metalraft_plan *plan) {
+  return 2 * (plan->uncommitted_bytes + plan->window_entries * RECORD_OVERHEAD);
+}
 
 int mr_room_reserve(mr_node *node, uint32_t count, uint32_t bytes) {
   const mr_flash_log *log = &node->log;
@@ -29,10 +31,15 @@ int mr_room_reserve(mr_node *node, uint32_t count, uint32_t bytes) {
 }
 
 int mr_room_admits(mr_node *node, const uint8_t *message, uint32_t length) {
-  if (message[METALRAFT_HEADER_OFFSET_KIND] != METALRAFT_MESSAGE_KIND_APPEND || length <= METALRAFT_MESSAGE_FORMAT_APPEND) return 1;
+  if (message[METALRAFT_HEADER_OFFSET_KIND] != METALRAFT_MESSAGE_KIND_APPEND ||
+      length <= METALRAFT_MESSAGE_FORMAT_APPEND)
+    return 1;
   const uint32_t count = mr_get_u32(message + METALRAFT_HEADER_SIZE + METALRAFT_APPEND_OFFSET_COUNT);
   const uint64_t previous = mr_get_u64(message + METALRAFT_HEADER_SIZE + METALRAFT_APPEND_OFFSET_PREV_INDEX);
-  /* The core rejects entries after a gap. Entries within the log are repeats, or replace its end, which may be the only way to make room. */
+  /*
+   * The core rejects entries after a gap. Entries within the log are repeats, or replace its end, which may be the only
+   * way to make room.
+   */
   const int extends_log = previous <= node->core.state->last && previous + count > node->core.state->last;
   return !extends_log || mr_room_reserve(node, count, length - METALRAFT_MESSAGE_FORMAT_APPEND);
 }

@@ -31,7 +31,10 @@ __attribute__((noinline)) static void respond_with_status(mr_node *node, const m
   mr_wire_send(node, request->peer, message, length);
 }
 
-/* The request's lane, or a free one. Failing that, a member gets the lane of a node that is none. NULL if there is no such lane. */
+/*
+ * The request's lane, or a free one. Failing that, a member gets the lane of a node that is none. NULL if there is no
+ * such lane.
+ */
 static mr_lane *lane_of(mr_node *node, const mr_rpc *request) {
   mr_lane *unused = NULL;
   mr_lane *abandoned = NULL;
@@ -117,7 +120,10 @@ void mr_rpc_serve(mr_node *node, const mr_rpc *request) {
   if (is_same_incarnation && request->number == lane->number) {
     if (!lane->is_busy) respond(node, lane);
   } else if (!leads || (lane == NULL && mr_node_member(node, request->peer) == NULL)) {
-    /* Unlike BUSY, this leaves open whether an earlier copy was carried out: a node that has left may have lost its lane since. */
+    /*
+     * Unlike BUSY, this leaves open whether an earlier copy was carried out: a node that has left may have lost its
+     * lane since.
+     */
     refuse(node, request, METALRAFT_STATUS_NOT_LEADER, 0);
   } else if (lane == NULL) {
     refuse(node, request, METALRAFT_STATUS_BUSY, 0);

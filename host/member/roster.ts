@@ -304,7 +304,8 @@ export class Roster<Program> {
     if (members.includes(id)) return true;
     if (!this.#hasReportedCluster) {
       const message =
-        `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, which is empty, creates ` +
+        `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, ` +
+        "which is empty, creates " +
         "no second one: empty its directory, and start it with join in place of the list of members";
       notice({ kind: "cluster-exists", message });
     }

@@ -762,7 +762,8 @@ export class Engine<Result> implements NodeContext {
   #checkDisk(): void {
     if (!this.disk.look()) return;
     const message = this.disk.isSilent
-      ? `the disk has made nothing durable for ${this.disk.waiting} ms and reports no error: this node is silent until it does. ` +
+      ? `the disk has made nothing durable for ${this.disk.waiting} ms and reports no error: ` +
+        "this node is silent until it does. " +
         "Either the disk hangs, or the program keeps all of Node's pool threads busy: then raise UV_THREADPOOL_SIZE"
       : "the disk works again, and so does this node";
     this.notice({ kind: "disk-hangs", message });

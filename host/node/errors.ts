@@ -166,7 +166,8 @@ export class CorruptError extends RejectionError {
   override readonly name = "CorruptError";
   constructor() {
     super(
-      "this node's state differs from that of the other members: read from another one. Repair a replica with metalraft resync, and replace any other node",
+      "this node's state differs from that of the other members: read from another one. " +
+        "Repair a replica with metalraft resync, and replace any other node",
     );
   }
 }

@@ -78,7 +78,8 @@ export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]):
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;
   throw new OtherMembersError(
-    `this node first started with ${before}, not with ${now}: give that again, and change members with addMember and removeMember`,
+    `this node first started with ${before}, not with ${now}: give that again, ` +
+      "and change members with addMember and removeMember",
     first,
   );
 }

@@ -160,8 +160,8 @@ export class StoppedNode {
   }
 
   /**
-   * Like {@link write}, but replaces the log and the snapshots with one snapshot. That supersedes the old log as soon as
-   * it is durable, like a snapshot from a leader.
+   * Like {@link write}, but replaces the log and the snapshots with one snapshot. That supersedes the old log as soon
+   * as it is durable, like a snapshot from a leader.
    * @param image the new configuration, and the state after the whole log
    */
   async writeImage(image: Iterable<Uint8Array>): Promise<WrittenConfiguration> {

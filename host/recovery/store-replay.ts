@@ -51,7 +51,9 @@ export function replayStore(log: SurvivingLog, state: Iterable<Uint8Array>, reco
   const firstDropped = log.dropped[0]?.first ?? Number.POSITIVE_INFINITY;
   const outdated = outdatedEntries(log);
   const failing: StoreForecast["failing"][number][] = [];
-  /** Whether the dropped entries are known to have changed the users, and whether they may have turned the login off. */
+  /**
+   * Whether the dropped entries are known to have changed the users, and whether they may have turned the login off.
+   */
   let haveUsersChanged = false;
   let mayBeOpen = false;
   let gaps = 0;

@@ -1,4 +1,7 @@
-/** "Upgrade Node", "Repair diverged replicas" and "Correct one row" of docs/guide/operating-replicas.md, with Node 22 and 24. */
+/**
+ * "Upgrade Node", "Repair diverged replicas" and "Correct one row" of docs/guide/operating-replicas.md, with Node 22
+ * and 24.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";

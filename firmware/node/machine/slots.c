@@ -71,7 +71,9 @@ static int write_head(const mr_slots *slots, uint32_t address, const mr_slot_hea
   return memcmp(slots->bytes + address, bytes, sizeof bytes) == 0 ? 0 : -1;
 }
 
-int mr_slot_seal(const mr_slots *slots, uint32_t slot, const mr_slot_head *head) { return write_head(slots, start_of(slots, slot), head); }
+int mr_slot_seal(const mr_slots *slots, uint32_t slot, const mr_slot_head *head) {
+  return write_head(slots, start_of(slots, slot), head);
+}
 
 int mr_slot_write_note(const mr_slots *slots, uint32_t slot, const mr_slot_head *note) {
   return write_head(slots, start_of(slots, slot) + HEAD_BYTES, note);

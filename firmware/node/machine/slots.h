@@ -7,8 +7,8 @@
  * The head is erased first and written last. A slot counts only if its head is whole and the file has its digest. So a loss of power at
  * any byte leaves the former file, the new one, or an empty slot.
  *
- * The note is optional, and records the latest deployment when no head does: a withdrawal, or a file that has not arrived. It has the
- * form of a head, with the version that was running in place of the length.
+ * The note is optional, and records the latest deployment when no head does: a withdrawal, or a file that has not
+ * arrived. It has the form of a head, with the version that was running in place of the length.
  */
 #ifndef MR_SLOTS_H
 #define MR_SLOTS_H

@@ -1,10 +1,15 @@
-/* Board 3 misses what an operator does, and returns with its old flash. Board 1 leads, and holds the files that are deployed. */
+/*
+ * Board 3 misses what an operator does, and returns with its old flash. Board 1 leads, and holds the files that are
+ * deployed.
+ */
 #include <stddef.h>
 
 #include "story.h"
 #include "versions.h"
 
-static uint32_t version_of(uint32_t id) { return cluster_board(id)->options.machine->extension->versions->running->number; }
+static uint32_t version_of(uint32_t id) {
+  return cluster_board(id)->options.machine->extension->versions->running->number;
+}
 
 static void start_three(void) {
   story_use_files();
@@ -47,7 +52,8 @@ static void add_again(void) {
   deploy(V3);
   /* Board 2 has not restarted, so its window has both switches. Nobody keeps the file of the first. */
   story_lead(2);
-  cluster_board(2)->options.machine->extension->versions->set_slot(cluster_board(2)->options.machine->context, 0, NULL, 0);
+  cluster_board(2)->options.machine->extension->versions->set_slot(cluster_board(2)->options.machine->context, 0, NULL,
+                                                                   0);
   cluster_restart(3);
   EXPECT(story_says(2, "add 3 c:1", "ok"));
   AWAIT(version_of(3) == 3 && story_agree(2, 3));

@@ -22,7 +22,9 @@ int board_enqueue(board_queue *queue, uint64_t arrives_at, uint32_t source, cons
   return 1;
 }
 
-int board_has_datagram(const board_hardware *board) { return board->inbox.count > 0 && board->inbox.datagrams->arrives_at <= board_time; }
+int board_has_datagram(const board_hardware *board) {
+  return board->inbox.count > 0 && board->inbox.datagrams->arrives_at <= board_time;
+}
 
 static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
   board_hardware *board = context;
@@ -88,7 +90,8 @@ static int change_slots(void *context, uint32_t address, const void *bytes, uint
   nor_model *nor = &board->slot_flash;
   nor->power = board->log.power;
   nor->off = board->log.off;
-  const int code = bytes == NULL ? nor->device.erase(nor, address / BOARD_SECTOR) : nor->device.program(nor, address, bytes, length);
+  const int code =
+      bytes == NULL ? nor->device.erase(nor, address / BOARD_SECTOR) : nor->device.program(nor, address, bytes, length);
   board->log.power = nor->power;
   board->log.off = nor->off;
   return code;

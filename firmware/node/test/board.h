@@ -1,4 +1,7 @@
-/* The hardware of a simulated board: flash, a radio and clocks, as a platform for its node. cluster.c and world/ connect such boards. */
+/*
+ * The hardware of a simulated board: flash, a radio and clocks, as a platform for its node. cluster.c and world/
+ * connect such boards.
+ */
 #ifndef BOARD_H
 #define BOARD_H
 
@@ -51,7 +54,9 @@ typedef struct board_hardware {
 /* The true time, in ms. */
 extern uint64_t board_time;
 
-/* Gives power to a board, which then knows no peer. The caller sets `transmit`, and the platform's `random` and `log`. */
+/*
+ * Gives power to a board, which then knows no peer. The caller sets `transmit`, and the platform's `random` and `log`.
+ */
 void board_power_on(board_hardware *board);
 void board_fit_slots(board_hardware *board, uint32_t sectors);
 /* Returns 0 if there is no room. */

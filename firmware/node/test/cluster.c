@@ -78,7 +78,8 @@ static void deliver(const board *own, uint32_t to, const uint8_t *bytes, uint32_
   if (tap != NULL) tap(to, bytes, length);
   if (!is_holding || own->id != held_from || to != held_to) {
     uint32_t count = copies == NULL ? 1 : copies(own->id, to, bytes);
-    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->hardware.inbox, own->hardware.host, bytes, length);
+    for (; count > 0 && board_of(to)->id != 0; count--)
+      put(&board_of(to)->hardware.inbox, own->hardware.host, bytes, length);
   } else if (has_entries(bytes)) {
     put(&held, own->hardware.host, bytes, length);
   }
@@ -87,7 +88,8 @@ static void deliver(const board *own, uint32_t to, const uint8_t *bytes, uint32_
 static void transmit(board_hardware *from, uint32_t host, const uint8_t *bytes, uint32_t length) {
   for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) {
     const board *to = board_of(id);
-    if (host == BOARD_BROADCAST ? to->id != 0 : to->hardware.host == host) deliver((const board *)from, id, bytes, length);
+    if (host == BOARD_BROADCAST ? to->id != 0 : to->hardware.host == host)
+      deliver((const board *)from, id, bytes, length);
   }
 }
 
@@ -172,7 +174,8 @@ static void start(board *own, uint32_t members) {
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
   };
-  if (mr_node_start(&own->node, &core, &own->hardware.platform, &options) != 0 && own->id != failing_id) cluster_give_up(own->node.problem);
+  if (mr_node_start(&own->node, &core, &own->hardware.platform, &options) != 0 && own->id != failing_id)
+    cluster_give_up(own->node.problem);
 }
 
 void cluster_start(uint32_t id, uint32_t members, uint32_t sectors) {
@@ -238,7 +241,9 @@ void cluster_disturb(cluster_copies *with) { copies = with; }
 
 void cluster_run(cluster_machine *with) { make_machine = with; }
 
-void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length) { put(&board_of(to)->hardware.inbox, 0, bytes, length); }
+void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length) {
+  put(&board_of(to)->hardware.inbox, 0, bytes, length);
+}
 
 mr_node *cluster_board(uint32_t id) { return &board_of(id)->node; }
 

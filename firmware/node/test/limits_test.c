@@ -1,11 +1,16 @@
-/* At each limit, the last accepted value works through many snapshots and restarts, and the next one is refused with its reason. */
+/*
+ * At each limit, the last accepted value works through many snapshots and restarts, and the next one is refused with
+ * its reason.
+ */
 #include <stdio.h>
 #include <string.h>
 
 #include "bytes.h"
 #include "story.h"
 
-/* The smallest partitions of docs/guide/porting.md, and the smallest in which older firmware has begun the store's log. */
+/*
+ * The smallest partitions of docs/guide/porting.md, and the smallest in which older firmware has begun the store's log.
+ */
 enum { STORE_SECTORS = 14, SLOTS_SECTORS = 23, OLD_SECTORS = 10 };
 /* With a key of one byte. */
 enum { LONGEST_VALUE = 1283, KEY_OVERHEAD = 15 };
@@ -25,7 +30,8 @@ static void done(void *context, const mr_completion *completion) {
 static int32_t submit(uint32_t id, const char *key, uint32_t length) {
   static const uint8_t value[MR_NODE_MESSAGE];
   uint8_t command[MR_NODE_MESSAGE];
-  const int32_t status = mr_node_submit(cluster_board(id), command, mr_kv_encode_put(command, sizeof command, key, value, length), done, NULL);
+  const int32_t status = mr_node_submit(cluster_board(id), command,
+                                        mr_kv_encode_put(command, sizeof command, key, value, length), done, NULL);
   in_flight += status == METALRAFT_STATUS_OK;
   return status;
 }
@@ -71,7 +77,8 @@ static void smallest_partition(void) {
   expect_no_start(1, STORE_SECTORS - 1, "too small");
   start_three(STORE_SECTORS);
   const uint32_t rest = MR_KV_BYTES - 3 * LONGEST_VALUE - 4 * KEY_OVERHEAD;
-  EXPECT(put(1, "b", LONGEST_VALUE) == MR_KV_APPLIED && put(2, "c", LONGEST_VALUE) == MR_KV_APPLIED && put(3, "d", rest) == MR_KV_APPLIED);
+  EXPECT(put(1, "b", LONGEST_VALUE) == MR_KV_APPLIED && put(2, "c", LONGEST_VALUE) == MR_KV_APPLIED &&
+         put(3, "d", rest) == MR_KV_APPLIED);
   live_long();
   EXPECT(put(1, "d", rest + 1) == MR_KV_OVER_LIMIT);
   for (uint32_t id = 1; id <= 2; id++) EXPECT(put(id, "a", LONGEST_VALUE + 1) == METALRAFT_STATUS_TOO_LARGE);
@@ -105,7 +112,9 @@ static void old_partition(void) {
   live_long();
 }
 
-/* 1.1.0 wrote this flash as a cluster of one, until it stopped with a full log. The path is from the repository's root. */
+/*
+ * 1.1.0 wrote this flash as a cluster of one, until it stopped with a full log. The path is from the repository's root.
+ */
 static void released_partition(void) {
   FILE *file = fopen("tests/firmware/small-log-1.1.0.flash", "rb");
   expect_no_start(1, OLD_SECTORS, "too small");
@@ -190,7 +199,8 @@ static void largest_file(void) {
   cluster_fit_slots(1, 4);
   const mr_slots slots = {&cluster_slots(1)->device, cluster_slots(1)->cells};
   mr_rpc response = {.payload = file, .length = sizeof file, .index = sizeof file};
-  for (uint32_t i = 0; i < 20; i++) EXPECT(mr_fetch_take(&(mr_fetch){.slot = i % 2}, &slots, &response) == MR_FETCH_WHOLE);
+  for (uint32_t i = 0; i < 20; i++)
+    EXPECT(mr_fetch_take(&(mr_fetch){.slot = i % 2}, &slots, &response) == MR_FETCH_WHOLE);
   for (uint32_t slot = 0; slot < 2; slot++) EXPECT(memcmp(mr_slot_file(&slots, slot), file, sizeof file) == 0);
   response.index++;
   EXPECT(mr_fetch_take(&(mr_fetch){.slot = 0}, &slots, &response) == MR_FETCH_TOO_LARGE);

@@ -27,7 +27,10 @@ static void expect_not_done(void *context, const mr_completion *completion) {
   completions++;
 }
 
-/* Board 1 is cut off with 40 uncommitted entries, and returns after its successor has committed 20 values of this length. */
+/*
+ * Board 1 is cut off with 40 uncommitted entries, and returns after its successor has committed 20 values of this
+ * length.
+ */
 static void depose(uint32_t value_length) {
   static const uint8_t value[MR_NODE_MESSAGE];
   uint8_t command[MR_NODE_MESSAGE];
@@ -35,7 +38,8 @@ static void depose(uint32_t value_length) {
   start_three(SMALL_LOG_SECTORS);
   cut_off = UINT32_MAX;
   for (uint32_t i = 0; i < 40; i++) {
-    if (i < MR_NODE_PENDING) EXPECT(mr_node_submit(cluster_board(1), command, length, expect_not_done, NULL) == METALRAFT_STATUS_OK);
+    if (i < MR_NODE_PENDING)
+      EXPECT(mr_node_submit(cluster_board(1), command, length, expect_not_done, NULL) == METALRAFT_STATUS_OK);
     else EXPECT(metalraft_propose(&cluster_board(1)->core, command, length) == METALRAFT_STATUS_OK);
   }
   AWAIT(cluster_board(2)->core.state->leader > 1);
@@ -65,7 +69,10 @@ static uint32_t without_responses(uint32_t from, uint32_t to, const uint8_t *byt
   return from != 1 || bytes[MR_FRAME_HEADER + METALRAFT_HEADER_OFFSET_KIND] != (MR_RPC_PROPOSE | MR_RPC_RESPONSE);
 }
 
-/* Board 3 gets no response to a command that has run. Five other members evict its session before it turns to the next leader. */
+/*
+ * Board 3 gets no response to a command that has run. Five other members evict its session before it turns to the next
+ * leader.
+ */
 static void evict_in_doubt(void) {
   uint8_t entry[2 * METALRAFT_ENVELOPE_BYTES] = {0};
   metalraft_buffer call = {entry + METALRAFT_ENVELOPE_BYTES, METALRAFT_ENVELOPE_BYTES, 0};
@@ -98,7 +105,8 @@ static void read_at_switch(void) {
   start_three(CLUSTER_SECTORS);
   mr_switch_write(entry, cluster_board(1)->core.state->last + 1, story_sha256(V2));
   EXPECT(metalraft_propose(&cluster_board(1)->core, entry, sizeof entry) == METALRAFT_STATUS_OK);
-  EXPECT(mr_node_read(cluster_board(3), METALRAFT_READ_KIND_INDEX, expect_next_machine, cluster_board(3)) == METALRAFT_STATUS_OK);
+  EXPECT(mr_node_read(cluster_board(3), METALRAFT_READ_KIND_INDEX, expect_next_machine, cluster_board(3)) ==
+         METALRAFT_STATUS_OK);
   cluster_tick(3);
   cluster_tick(1);
   cluster_tick(2);

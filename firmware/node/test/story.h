@@ -1,4 +1,7 @@
-/* An operator at the consoles of the boards of cluster.h, and a program that runs the story which its first argument names. */
+/*
+ * An operator at the consoles of the boards of cluster.h, and a program that runs the story which its first argument
+ * names.
+ */
 #ifndef STORY_H
 #define STORY_H
 

@@ -1,4 +1,7 @@
-/* Replaces base/heap.c. All boards share one engine, whose search of a pool would take most of a run. So no board runs out of RAM. */
+/*
+ * Replaces base/heap.c. All boards share one engine, whose search of a pool would take most of a run. So no board runs
+ * out of RAM.
+ */
 #include "heap.h"
 
 #include <stdlib.h>

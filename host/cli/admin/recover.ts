@@ -231,7 +231,8 @@ function storeWarning(forecast: StoreForecast | undefined): string[] {
     losesLogin
       ? "WARNING: AUTHENTICATION WILL BE OFF, because entries about users are lost. Keep clients away until you have " +
         "added the missing users and roles, and run metalraft auth enable"
-      : "a lost entry may have changed a user, a password or a role, or turned authentication on or off: repeat any recent change of those",
+      : "a lost entry may have changed a user, a password or a role, or turned authentication on or off: " +
+        "repeat any recent change of those",
   ];
 }
 

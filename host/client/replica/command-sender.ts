@@ -1,6 +1,7 @@
 /**
  * Gets a client's commands applied exactly once. Each has a number in the client's session, and is sent until a member reports its outcome. One
- * batch is awaited at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last batch.
+ * batch is awaited at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last
+ * batch.
  */
 
 import { yieldTick } from "../../base/runtime.js";

@@ -33,7 +33,8 @@ export async function replacing(path: string, replace: () => Promise<void>): Pro
 
 /** Puts the file with the suffix ".new" in place of a closed database. */
 export async function installNew(path: string): Promise<void> {
-  // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
+  // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one
+  // with it is valid.
   if (existsSync(`${path}-wal`)) await removeDatabase(path);
   fileSystem.rename(`${path}.new`, path);
   await fileSystem.syncFolder(dirname(path));

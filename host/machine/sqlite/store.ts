@@ -4,7 +4,8 @@
  *   state.db            the database
  *   state.db.new        a snapshot that is being restored, or a copy that is being migrated
  *   state.db.rebuild    marks a database that was found malformed while it ran
- *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a copy. It is never read
+ *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a
+ *                       copy. It is never read
  *   state.db.replaced-2 a copy overwrites no such file, and takes the next free number
  *   scratch/            during a start, a database that shows which tables `initial` creates
  */

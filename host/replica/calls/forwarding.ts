@@ -98,8 +98,8 @@ export class Forwarding {
   }
 
   /**
-   * Forwards entries to the leader. Resolves with how many it is known to have appended. Never rejects. It waits long for
-   * a silent leader, but the caller need not: a new term ends its interest.
+   * Forwards entries to the leader. Resolves with how many it is known to have appended. Never rejects. It waits long
+   * for a silent leader, but the caller need not: a new term ends its interest.
    */
   send(leader: NodeId, term: number, entries: readonly Uint8Array[]): Promise<number> {
     const request = new FieldWriter();

@@ -128,7 +128,9 @@ export class Leadership {
         // The leader is not ready yet, or is no leader any more.
         const isExpected = error instanceof RaftError || signal.aborted || !node.status.running;
         if (!isExpected) {
-          const message = `member ${id} leads, but cannot create the cluster or activate a version, and tries again: ${reasonOf(error)}`;
+          const message =
+            `member ${id} leads, but cannot create the cluster or activate a version, ` +
+            `and tries again: ${reasonOf(error)}`;
           notices.onChange("leader", { kind: "leader-stuck", message });
           this.options.onStuck(message);
         }

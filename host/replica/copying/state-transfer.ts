@@ -3,7 +3,8 @@
  * may be ahead of this member's log: the interpreter skips the entries that it covers.
  *
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
- * Each request leaves the link idle for a round trip. Where that matters, the receiver asks for many pieces under one number.
+ * Each request leaves the link idle for a round trip. Where that matters, the receiver asks for many pieces under one
+ * number.
  */
 
 import { describeError } from "../../base/fs-errors.js";

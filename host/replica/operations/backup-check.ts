@@ -1,6 +1,6 @@
 /**
- * The check that a replica's backup holds a whole state. Checksums cannot show that, because `metalraft backup` computes
- * them from the bytes that have arrived. A frame is a u32 length and that many bytes:
+ * The check that a replica's backup holds a whole state. Checksums cannot show that, because `metalraft backup`
+ * computes them from the bytes that have arrived. A frame is a u32 length and that many bytes:
  *
  *   label | configuration | frame of the head | frames of the keys, if any, up to an empty one | state
  *

@@ -28,10 +28,14 @@ export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaP
   const isVoter = (member: NodeId) => (node.roles(member) & MemberRole.VOTER) !== 0;
   const remedy = "use a new id and an empty directory";
   if (standalone === true && members.length > 1)
-    return `${directory} belongs to a cluster of ${nameMembers(members)}. To reach them, give members or join as before`;
+    return (
+      `${directory} belongs to a cluster of ${nameMembers(members)}. ` + `To reach them, give members or join as before`
+    );
   if (join === undefined || !isVoter(id)) return undefined;
   if (members.length === 1)
-    return `${directory} holds the last member of its cluster, so join does nothing. To join another cluster, ${remedy}`;
+    return (
+      `${directory} holds the last member of its cluster, so join does nothing. ` + `To join another cluster, ${remedy}`
+    );
   if (replaces !== undefined && isVoter(replaces))
     return `${directory} holds a member already, so replaces does nothing. To replace member ${replaces}, ${remedy}`;
   return undefined;
@@ -48,8 +52,8 @@ export function describeRefusal(id: NodeId, stored: readonly NodeId[], { data, j
   if (stored.length === 0) return `${data} holds a member that has begun to join a cluster. Start it with join again`;
   if (stored.length > 1)
     return (
-      `${data} belongs to a cluster of ${nameMembers(stored)}. Give exactly those as members. Only a new member, with ` +
-      "an empty directory, takes join"
+      `${data} belongs to a cluster of ${nameMembers(stored)}. Give exactly those as members. Only a new member, ` +
+      "with an empty directory, takes join"
     );
   const cause = `${data} holds a cluster of its own`;
   if (join !== undefined)

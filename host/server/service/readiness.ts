@@ -20,7 +20,9 @@ const CUT_OFF_MS = 3000;
 const STALL_CHECKS = 5;
 const STALL_CHECK_MS = 1000;
 
-/** Whether new changes reach a node's state. A follower whose disk hangs still hears its leader, but applies nothing. */
+/**
+ * Whether new changes reach a node's state. A follower whose disk hangs still hears its leader, but applies nothing.
+ */
 export function hearsOfChanges({ diskHangs, leader }: Pick<BackendProgress, "diskHangs" | "leader">): boolean {
   return leader !== 0 && diskHangs !== true;
 }

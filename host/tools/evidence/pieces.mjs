@@ -20,7 +20,8 @@ const MUTANTS = "host/tools/mutants.mjs";
  * @typedef {object} Production
  * @property {string} jobs the number of workers
  * @property {string} scratch a directory for intermediate files, from the root
- * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the replicas' runs
+ * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the replicas'
+ *   runs
  * @property {(name: string, args: string[], reportsFailures?: boolean) => Promise<string>} run runs Node with arguments
  *   and returns its standard output, which is also kept in `scratch` under the name. A step that has succeeded on this
  *   core and commit is not repeated. With `reportsFailures`, the JSON of a step that has failed is returned too.
@@ -37,7 +38,8 @@ const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
 
 const ABOUT_BOARDS =
   "The workers share 30 minutes. Each seed runs five simulated boards under WAMR, whose operator changes the members " +
-  "and the machine while power and network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules, " +
+  "and the machine while power and network fail. " +
+  "[Testing](../internals/testing.md#the-boards-world) lists the rules, " +
   "and what the world leaves out. The counts are sums over all seeds.";
 
 /** The runs that are checked against the specification. */

@@ -4,8 +4,9 @@
  * Raft's heartbeats wait behind the fragments. So the window follows the link, as a follower's credit does in the core:
  * the bytes in flight at a fetch are scaled by target / time, where the time is that until the fragment arrives.
  *
- * Silence does not tell a slow fragment from a lost one, but order does. After a pause, the receiver sends a *probe*: it
- * fetches the payload's last byte. What was fetched before the probe, and is missing when that byte arrives, is lost.
+ * Silence does not tell a slow fragment from a lost one, but order does. After a pause, the receiver sends a *probe*:
+ * it fetches the payload's last byte. What was fetched before the probe, and is missing when that byte arrives, is
+ * lost.
  */
 
 import { type Packet, PacketType } from "./format.js";
@@ -42,7 +43,9 @@ export class Download {
   readonly #options: DownloadOptions;
   readonly #payload: Uint8Array;
   readonly #fragmentBytes: number;
-  /** By offset, the fragments that have not arrived, with the time of their first fetch and the bytes then in flight. */
+  /**
+   * By offset, the fragments that have not arrived, with the time of their first fetch and the bytes then in flight.
+   */
   readonly #missing = new Map<number, { readonly at: number; readonly inFlight: number }>();
   /** The first offset that was not fetched yet. */
   #next: number;

@@ -11,8 +11,8 @@ const MAX_FIRST_ID = 2 ** 52;
 
 export interface RequestOptions {
   /**
-   * ms until the whole response must have arrived. Without it, a transfer may take as long as it advances, and the request
-   * ends after a silence of 5,000 ms, or of five election timeouts if that is longer.
+   * ms until the whole response must have arrived. Without it, a transfer may take as long as it advances, and the
+   * request ends after a silence of 5,000 ms, or of five election timeouts if that is longer.
    */
   readonly timeout?: number;
   readonly signal?: AbortSignal;

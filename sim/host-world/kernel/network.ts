@@ -1,6 +1,7 @@
 /**
  * The network between nodes: messages take time, overtake each other, get lost, arrive twice, and meet cut links. With
- * the settings of a line, each link also has a bandwidth, a queue and a round trip, and only faults reorder its messages.
+ * the settings of a line, each link also has a bandwidth, a queue and a round trip, and only faults reorder its
+ * messages.
  */
 
 import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";

@@ -23,7 +23,9 @@ export function watchDecisions(replica: RunningReplica, violate: Violate): void 
   watchForwarding(replica, violate);
 }
 
-/** A leader activates only what each member has named in its latest status. Creating a cluster needs only a majority. */
+/**
+ * A leader activates only what each member has named in its latest status. Creating a cluster needs only a majority.
+ */
 function watchActivations(replica: RunningReplica, violate: Violate): void {
   const { node, operations } = replica;
   const releases = watchReleases(replica);

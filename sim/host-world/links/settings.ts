@@ -19,7 +19,9 @@ export interface TransferSettings extends WorldSettings {
   readonly capacity: Capacity;
 }
 
-/** The settings for a link, with the product's default times and sizes, and the largest command that the manual allows. */
+/**
+ * The settings for a link, with the product's default times and sizes, and the largest command that the manual allows.
+ */
 export function transferSettings(seed: number, mbit: number, roundTrip: number, isDurable: boolean) {
   const bytesPerMs = 125 * mbit;
   const { electionTimeout, heartbeat } = SERVER_CAPACITY;

@@ -1,6 +1,7 @@
 /**
  * A world of replicas on slow links, with large commands and a large state. One transfer follows the other, without
- * random faults, so that each can be measured: it must end in time, send little more than its payload, and cost no election.
+ * random faults, so that each can be measured: it must end in time, send little more than its payload, and cost no
+ * election.
  */
 
 import type { RunningReplica } from "../../../host/replica/replica.js";
@@ -110,7 +111,9 @@ export class TransferWorld extends ReplicaWorld {
     );
   }
 
-  /** Takes two snapshots on all members, with more than a segment before each, so that the logs lose their beginning. */
+  /**
+   * Takes two snapshots on all members, with more than a segment before each, so that the logs lose their beginning.
+   */
   async #compact(): Promise<void> {
     this.#step = "the compaction";
     for (let count = 0; count < 2; count++) {
@@ -147,7 +150,9 @@ export class TransferWorld extends ReplicaWorld {
     const ms = this.milliseconds - before.ms;
     const factor = (this.network.bytesAt(host.id) - before.bytes) / payload;
     const linkMs = Math.round(payload / line.bytesPerMs);
-    const text = `${name} took ${ms} ms where the link needs ${linkMs}, and sent ${factor.toFixed(2)} times its ${payload} bytes`;
+    const text =
+      `${name} took ${ms} ms where the link needs ${linkMs}, ` +
+      `and sent ${factor.toFixed(2)} times its ${payload} bytes`;
     this.report.push(text);
     const stepsMs = roundTrips * line.roundTrip + timeouts * capacity.electionTimeout;
     if (ms > MAX_TIME_FACTOR * linkMs + stepsMs) this.violate("progress", text);

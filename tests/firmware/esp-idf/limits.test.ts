@@ -1,4 +1,7 @@
-/** Runs firmware/ports/esp-idf/test/limits.c. The linker drops the functions that it does not call, and has no fakes for. */
+/**
+ * Runs firmware/ports/esp-idf/test/limits.c. The linker drops the functions that it does not call, and has no fakes
+ * for.
+ */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";

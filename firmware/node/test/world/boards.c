@@ -1,4 +1,7 @@
-/* The lives of the boards, and the passing of time. A board gets a tick only when it has asked for one, or a datagram has come. */
+/*
+ * The lives of the boards, and the passing of time. A board gets a tick only when it has asked for one, or a datagram
+ * has come.
+ */
 #include <stdio.h>
 
 #include "world.h"
@@ -37,7 +40,8 @@ int start_node(board *own) {
                              .slots = &own->hardware.slots};
   options.plan.id = own->id;
   for (uint32_t id = 1; id <= world.initial_members && own->id <= world.initial_members; id++) {
-    options.bootstrap_length = mr_configuration_add((uint8_t *)members, sizeof members, id, METALRAFT_MEMBER_ROLE_VOTER, address_of(id));
+    options.bootstrap_length =
+        mr_configuration_add((uint8_t *)members, sizeof members, id, METALRAFT_MEMBER_ROLE_VOTER, address_of(id));
   }
   for (size_t i = 0; i < sizeof seed; i++) seed[i] = (uint8_t)below(256);
   mr_aead_begin(&own->aead, own->id, world.plan.cluster, KEY, seed);
@@ -99,7 +103,9 @@ void erase(board *own) {
 board *leader(void) {
   board *found = NULL;
   EACH_BOARD(each) {
-    if (is_up(each) && raft(each)->role == METALRAFT_ROLE_LEADER && (found == NULL || raft(each)->term > raft(found)->term)) found = each;
+    if (is_up(each) && raft(each)->role == METALRAFT_ROLE_LEADER &&
+        (found == NULL || raft(each)->term > raft(found)->term))
+      found = each;
   }
   return found;
 }
@@ -117,8 +123,10 @@ static void tick(board *own) {
   if (!is_up(own)) return;
   expect(own, wait >= 0, own->node.problem);
   own->ticks_at = board_time + (uint32_t)wait;
-  const int can_compact = wait > 0 && !own->node.deployment.is_stalled && own->node.log.state.snapshot_index <= raft(own)->applied;
-  expect(own, !can_compact || !needed_snapshot || !own->node.upgrade.needs_snapshot, "it delays the snapshot after a switch");
+  const int can_compact =
+      wait > 0 && !own->node.deployment.is_stalled && own->node.log.state.snapshot_index <= raft(own)->applied;
+  expect(own, !can_compact || !needed_snapshot || !own->node.upgrade.needs_snapshot,
+         "it delays the snapshot after a switch");
   check_history(own);
   check_flash(own);
 }
@@ -140,7 +148,8 @@ void pass(uint32_t duration) {
   for (const uint64_t end = board_time + duration; board_time < end; board_time += STEP) {
     board *caller = any_board();
     if (is_up(caller) && happens(world.call_interval)) {
-      for (uint32_t calls = below(30) == 0 ? 12 : 1; calls > 0; calls--) (below(3) == 0 ? begin_read : begin_command)(caller);
+      for (uint32_t calls = below(30) == 0 ? 12 : 1; calls > 0; calls--)
+        (below(3) == 0 ? begin_read : begin_command)(caller);
     }
     if (happens(world.fault_interval)) inject_fault();
     upload_chunk();

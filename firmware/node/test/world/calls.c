@@ -35,13 +35,16 @@ static void command_done(void *context, const mr_completion *completion) {
   const uint32_t length = command->code != 0 ? 0 : world.is_typed ? 4 : METALRAFT_RESULT_BYTES;
   expect(own, command->index != 0, "a command is done, and has not run");
   /* A repeat has the index of its own entry. */
-  expect(own, world.is_typed ? completion->index >= command->index : completion->index == command->index, "a command gets a wrong index");
-  expect(own, completion->code == command->code && completion->length == length, "a command gets a wrong code or length");
+  expect(own, world.is_typed ? completion->index >= command->index : completion->index == command->index,
+         "a command gets a wrong index");
+  expect(own, completion->code == command->code && completion->length == length,
+         "a command gets a wrong code or length");
   for (uint32_t at = 0; at < length; at += 4) {
     expect(own, mr_get_u32(completion->result + at) == command->total, "a command gets a wrong result");
   }
   const call *other = own->last_done;
-  expect(own, other == NULL || (other < command) == (other->index < command->index), "its commands take effect out of order");
+  expect(own, other == NULL || (other < command) == (other->index < command->index),
+         "its commands take effect out of order");
   own->last_done = command;
 }
 
@@ -56,15 +59,18 @@ static const mr_completion refused = {.outcome = METALRAFT_NOT_DONE};
 const call *begin_command(board *own) {
   uint8_t bytes[MR_NODE_MESSAGE];
   call *command = begin(own);
-  const int32_t status = mr_node_submit(&own->node, bytes, encode_command(own, world.call_count, bytes), command_done, command);
+  const int32_t status =
+      mr_node_submit(&own->node, bytes, encode_command(own, world.call_count, bytes), command_done, command);
   if (status != METALRAFT_STATUS_OK) command_done(command, &refused);
   return command;
 }
 
 const call *begin_read(board *own) {
   call *read = begin(own);
-  count("rare paths: reads at a deposed leader", raft(own)->role == METALRAFT_ROLE_LEADER && raft(own)->last < world.applied);
+  count("rare paths: reads at a deposed leader",
+        raft(own)->role == METALRAFT_ROLE_LEADER && raft(own)->last < world.applied);
   count("rare paths: reads at a board that lacks its file", own->node.deployment.is_stalled);
-  if (mr_node_read(&own->node, METALRAFT_READ_KIND_INDEX, read_done, read) != METALRAFT_STATUS_OK) read_done(read, &refused);
+  if (mr_node_read(&own->node, METALRAFT_READ_KIND_INDEX, read_done, read) != METALRAFT_STATUS_OK)
+    read_done(read, &refused);
   return read;
 }

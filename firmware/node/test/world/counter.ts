@@ -1,4 +1,5 @@
-// The world's typed machine. host/tools/firmware/board-world.mjs builds its versions, by changing VERSION and adding `migrate`.
+// The world's typed machine. host/tools/firmware/board-world.mjs builds its versions, by changing VERSION and adding
+// `migrate`.
 import { NEVER, now } from "metalraft/machine";
 
 const VERSION = 1;

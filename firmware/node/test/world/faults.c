@@ -1,6 +1,7 @@
 /*
- * The faults. Datagrams are lost, doubled, late or damaged, and links fail in one direction or both. Boards hang, restart, get new
- * addresses, and lose a bit of a slot. Power fails between two ticks or within a write, on one board or on all.
+ * The faults. Datagrams are lost, doubled, late or damaged, and links fail in one direction or both. Boards hang,
+ * restart, get new addresses, and lose a bit of a slot. Power fails between two ticks or within a write, on one board
+ * or on all.
  */
 #include "world.h"
 
@@ -24,9 +25,12 @@ void transmit(board_hardware *hardware, uint32_t host, const uint8_t *bytes, uin
   board *from = BOARD_OF(hardware, hardware);
   /* A board without a host is only tried. */
   if (!is_up(from) || hardware->host == 0) return;
-  if (world.is_typed && from->wasm.newest->version.number > from->prepared) from->prepared = from->wasm.newest->version.number;
+  if (world.is_typed && from->wasm.newest->version.number > from->prepared)
+    from->prepared = from->wasm.newest->version.number;
   EACH_BOARD(to) {
-    if ((host != BOARD_BROADCAST && host != to->hardware.host) || from->cut_until[to - world.boards] > board_time || !is_up(to)) continue;
+    if ((host != BOARD_BROADCAST && host != to->hardware.host) || from->cut_until[to - world.boards] > board_time ||
+        !is_up(to))
+      continue;
     if (!count("faults: lost datagrams", is_disturbed())) deliver(from, to, bytes, length);
     if (count("faults: doubled datagrams", is_disturbed())) deliver(from, to, bytes, length);
   }
@@ -48,9 +52,11 @@ void before_write(void *context, nor_model *nor, uint32_t address, const uint8_t
       [AT_VOTE] = {"aimed power cuts: a vote", raft(own)->vote != node->log.state.vote, 2},
       [AT_SNAPSHOT] = {"aimed power cuts: a snapshot", node->log.incoming_id != 0, 20},
       [AT_INSTALL] = {"aimed power cuts: the end of a leader's snapshot", raft(own)->incoming_done != 0, 6},
-      [AT_CHANGE] = {"aimed power cuts: an uncommitted change of members", raft(own)->configuration_index > raft(own)->commit, 3},
+      [AT_CHANGE] = {"aimed power cuts: an uncommitted change of members",
+                     raft(own)->configuration_index > raft(own)->commit, 3},
       [AT_FILE] = {"aimed power cuts: a fetched file", is_slot, 60},
-      [AT_SLOT_HEAD] = {"aimed power cuts: the head of a slot", is_slot && address % (sizeof own->hardware.slot_cells / 2) == 0, 2},
+      [AT_SLOT_HEAD] = {"aimed power cuts: the head of a slot",
+                        is_slot && address % (sizeof own->hardware.slot_cells / 2) == 0, 2},
       [AT_SWITCH] = {"aimed power cuts: a switch", node->upgrade.needs_snapshot, 20},
   };
   for (uint32_t aim = 0; aim < AIMS && nor->power == 0; aim++) {

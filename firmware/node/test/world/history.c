@@ -1,4 +1,7 @@
-/* The one history of the cluster. The first board to apply an entry is checked against a model, and all others against that board. */
+/*
+ * The one history of the cluster. The first board to apply an entry is checked against a model, and all others against
+ * that board.
+ */
 #include "crc32c.h"
 #include "world.h"
 
@@ -26,7 +29,8 @@ static void check_state(const board *own, uint64_t index) {
   digest_writer state = {{digest_piece}, 0};
   while (index > 0 && entries[index] == 0) index--;
   own->machine.snapshot(own->machine.context, &state.writer);
-  if (index > 0) agree(own, &states[index], state.digest, "its state differs from that of another board at the same index");
+  if (index > 0)
+    agree(own, &states[index], state.digest, "its state differs from that of another board at the same index");
 }
 
 static void model_command(const board *own, uint32_t tag, int32_t code) {
@@ -46,12 +50,15 @@ static void model_command(const board *own, uint32_t tag, int32_t code) {
 static void model_switch(board *own) {
   const mr_version *file = find_file(own->wasm.running->version.sha256);
   trace(own, "entry %u switches to version %u", (unsigned)world.applied, file->number);
-  expect(own, file == file_of(++world.version, 0) && query(own, "migrated") == world.version - 1, "a migration has not run once");
-  expect(own, file == world.deployed || world.flashed == world.version, "it switches to a file that the operator has withdrawn");
+  expect(own, file == file_of(++world.version, 0) && query(own, "migrated") == world.version - 1,
+         "a migration has not run once");
+  expect(own, file == world.deployed || world.flashed == world.version,
+         "it switches to a file that the operator has withdrawn");
   EACH_BOARD(each) {
     const uint8_t *member = mr_node_member(&own->node, each->id);
     if (each == own || member == NULL || raft(own)->configuration_index > world.applied) continue;
-    const int may_lag = (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 && world.flashed == world.version;
+    const int may_lag =
+        (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 && world.flashed == world.version;
     expect(each, may_lag || each->prepared >= world.version, "the switch has not waited for it");
   }
   count("work: switches to the next machine", 1);
@@ -64,25 +71,30 @@ static void model_typed_entry(board *own, const uint8_t *entry, uint32_t length,
   if (version_of(own) != world.version) {
     model_switch(own);
   } else if (!mr_is_switch(entry, length)) {
-    expect(own, stamp <= board_time + (world.has_dates && stamp >= EPOCH ? EPOCH : 0), "a timestamp is from the future");
-    expect(own, !count("work: timers", length == METALRAFT_ENVELOPE_BYTES) || stamp >= due, "a timer fires before it is due");
+    expect(own, stamp <= board_time + (world.has_dates && stamp >= EPOCH ? EPOCH : 0),
+           "a timestamp is from the future");
+    expect(own, !count("work: timers", length == METALRAFT_ENVELOPE_BYTES) || stamp >= due,
+           "a timer fires before it is due");
   } else if (mr_get_u64(entry + MR_SWITCH_INDEX) == 0) {
     world.deployed = find_file(entry + MR_SWITCH_SHA256);
     trace(own, "entry %u deploys version %u", (unsigned)world.applied, world.deployed->number);
   }
-  count("rare paths: entries that pad the log", mr_is_switch(entry, length) && mr_get_u64(entry + MR_SWITCH_INDEX) == UINT64_MAX);
+  count("rare paths: entries that pad the log",
+        mr_is_switch(entry, length) && mr_get_u64(entry + MR_SWITCH_INDEX) == UINT64_MAX);
 }
 
 static board *owner_of(void *machine) { return world.is_typed ? BOARD_OF(machine, wasm) : BOARD_OF(machine, plain); }
 
-static int32_t watched_apply(void *context, uint64_t index, const uint8_t *entry, uint32_t length, metalraft_buffer *result) {
+static int32_t watched_apply(void *context, uint64_t index, const uint8_t *entry, uint32_t length,
+                             metalraft_buffer *result) {
   board *own = owner_of(context);
   const uint64_t due = own->wasm.status.due;
   const int32_t code = own->machine.apply(context, index, entry, length, result);
   if (code < 0 || !is_up(own)) return code;
   expect(own, index < MAX_INDEX, "the log grows without end");
   expect(own, index > world.applied || entries[index] != 0, "it applies an entry that another board has skipped");
-  agree(own, &entries[index], mr_crc32c((uint32_t)code, entry, length), "its entry or its code differs from that of another board");
+  agree(own, &entries[index], mr_crc32c((uint32_t)code, entry, length),
+        "its entry or its code differs from that of another board");
   check_state(own, index);
   if (index <= world.applied) return code;
   world.applied = index;
@@ -106,7 +118,8 @@ void watch_machine(board *own) {
 }
 
 void check_members(const board *own, uint64_t index, const uint8_t *configuration) {
-  const uint32_t digest = mr_crc32c(0, configuration, mr_configuration_length(configuration, METALRAFT_BOARD_CONFIGURATION));
+  const uint32_t digest =
+      mr_crc32c(0, configuration, mr_configuration_length(configuration, METALRAFT_BOARD_CONFIGURATION));
   agree(own, &members[index], digest, "its members differ from those of another board or snapshot at the same index");
 }
 
@@ -114,7 +127,8 @@ void check_history(board *own) {
   static uint32_t origin;
   const metalraft_node *state = raft(own);
   if (state->applied > world.applied) world.applied = state->applied;
-  if (state->applied > 0) agree(own, &origin, own->node.log.origin & ~MR_ORIGIN_IDS, "its cluster's identity differs from the first");
+  if (state->applied > 0)
+    agree(own, &origin, own->node.log.origin & ~MR_ORIGIN_IDS, "its cluster's identity differs from the first");
   if (!own->node.deployment.is_stalled && below(16) == 0) check_state(own, state->applied);
   if (state->members == 0 || state->configuration_index > state->applied) return;
   uint64_t index = state->applied;

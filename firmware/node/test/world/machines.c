@@ -16,7 +16,8 @@ static void load_file(const char *directory, uint32_t version, int is_rival) {
   snprintf(path, sizeof path, "%s/%s-%u.wasm", directory, is_rival ? "rival" : "counter", version);
   FILE *opened = fopen(path, "rb");
   expect(NULL, opened != NULL, "a machine's file is missing: `npm run sim:boards` builds it");
-  const uint32_t machines = mr_wasm_file_read(file->machines, file->bytes, (uint32_t)fread(file->bytes, 1, sizeof file->bytes, opened));
+  const uint32_t machines =
+      mr_wasm_file_read(file->machines, file->bytes, (uint32_t)fread(file->bytes, 1, sizeof file->bytes, opened));
   fclose(opened);
   expect(NULL, machines > 0, "a file is no machine");
   file->version = &file->machines[machines - 1].version;
@@ -52,7 +53,8 @@ static int32_t plain_query(void *context, const uint8_t *input, uint32_t length,
   return 0;
 }
 
-static int32_t plain_apply(void *context, uint64_t index, const uint8_t *command, uint32_t length, metalraft_buffer *result) {
+static int32_t plain_apply(void *context, uint64_t index, const uint8_t *command, uint32_t length,
+                           metalraft_buffer *result) {
   plain_machine *plain = context;
   if (is_refused_tag(tag_of(command, length))) return 1;
   for (uint32_t i = 0; i < length; i++) plain->cells[(index * 97 + i) % world.plain_bytes] += command[i];

@@ -40,8 +40,10 @@ static void draw_settings(void) {
   }
   const uint32_t max_command = world.plan.max_message - METALRAFT_MESSAGE_FORMAT_APPEND - METALRAFT_ENTRY_SIZE;
   world.max_padding = ONE_OF(8, 255, max_command - 4);
-  trace(NULL, "typed %d, key %d, dates %d, initial members %u, messages of %u bytes, a window of %u bytes, %u entries kept", world.is_typed,
-        world.has_key, world.has_dates, world.initial_members, world.plan.max_message, world.plan.window_bytes, world.plan.keep_entries);
+  trace(NULL,
+        "typed %d, key %d, dates %d, initial members %u, messages of %u bytes, a window of %u bytes, %u entries kept",
+        world.is_typed, world.has_key, world.has_dates, world.initial_members, world.plan.max_message,
+        world.plan.window_bytes, world.plan.keep_entries);
 }
 
 static void run_round(void) {
@@ -49,7 +51,8 @@ static void run_round(void) {
   world.disturbance = ONE_OF(0, 2, 8, 20);
   world.call_interval = ONE_OF(3, 6, 20, 400);
   world.fault_interval = ONE_OF(100, 300, 1000);
-  if (count("faults: boards that are off for a whole round", below(3) == 0 && leader() != NULL && raft(leader())->members > 2)) {
+  if (count("faults: boards that are off for a whole round",
+            below(3) == 0 && leader() != NULL && raft(leader())->members > 2)) {
     switch_off(any_board(), ROUND_TIME);
   }
   for (const uint64_t end = board_time + ROUND_TIME; board_time < end; pass(STEP + below(max_pause))) {

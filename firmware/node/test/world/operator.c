@@ -1,4 +1,7 @@
-/* The operator, who does only what the manual allows, but at any moment, and does not wait for one task before the next. */
+/*
+ * The operator, who does only what the manual allows, but at any moment, and does not wait for one task before the
+ * next.
+ */
 #include "world.h"
 
 static void ignore(void *context, const mr_completion *completion) { (void)context, (void)completion; }
@@ -12,7 +15,8 @@ static int is_accepted(board *own, int32_t status, const char *task, uint32_t ar
 
 void create_cluster(void) {
   board *first = world.boards;
-  is_accepted(first, mr_node_create(&first->node, address_of(first->hardware.host), ignore, NULL), "creates a cluster of", 1);
+  is_accepted(first, mr_node_create(&first->node, address_of(first->hardware.host), ignore, NULL),
+              "creates a cluster of", 1);
 }
 
 int join(board *own) {
@@ -28,7 +32,8 @@ int join(board *own) {
 int is_removed(const board *own) {
   if (leader() == NULL || mr_node_member(&leader()->node, own->id) != NULL) return 0;
   const metalraft_node *state = raft(leader());
-  return state->commit >= world.applied && state->commit >= state->term_index && state->commit >= state->configuration_index;
+  return state->commit >= world.applied && state->commit >= state->term_index &&
+         state->commit >= state->configuration_index;
 }
 
 int remove_member(uint32_t id) {
@@ -36,7 +41,9 @@ int remove_member(uint32_t id) {
 }
 
 void add(board *own) {
-  if (!is_accepted(leader(), mr_node_add(&leader()->node, own->id, address_of(own->hardware.host), 1), "adds node", own->id)) return;
+  if (!is_accepted(leader(), mr_node_add(&leader()->node, own->id, address_of(own->hardware.host), 1), "adds node",
+                   own->id))
+    return;
   count(own->durable.last > 0 ? "operator: boards added again with their log" : "operator: blank boards added", 1);
 }
 
@@ -44,10 +51,15 @@ int deploy(const mr_version *file) {
   uint8_t entry[METALRAFT_SWITCH_BYTES];
   mr_switch_write(entry, 0, file->sha256);
   const int32_t status = mr_pending_propose(&leader()->node, entry, sizeof entry, 0, ignore, NULL);
-  return is_accepted(leader(), status, file == file_of(file->number, 0) ? "deploys version" : "deploys the rival of version", file->number);
+  return is_accepted(leader(), status,
+                     file == file_of(file->number, 0) ? "deploys version" : "deploys the rival of version",
+                     file->number);
 }
 
-/* Stands for the Node member that deploys. It serves only the leader, and only until the switch: boards must pass the file on. */
+/*
+ * Stands for the Node member that deploys. It serves only the leader, and only until the switch: boards must pass the
+ * file on.
+ */
 void upload_chunk(void) {
   board *own = leader();
   if (own == NULL || own->hangs_until > board_time || own->node.deployment.state != MR_DEPLOY_FETCHING) return;
@@ -72,7 +84,9 @@ int flash(board *own, uint32_t version) {
   return 1;
 }
 
-/* The last version is kept for the end of the run. Without a key there are no deployments, and one upgrade by flashing. */
+/*
+ * The last version is kept for the end of the run. Without a key there are no deployments, and one upgrade by flashing.
+ */
 static void change_machine(board *own) {
   const uint32_t next = world.version + (world.version + 1 < VERSIONS);
   const uint32_t drawn = below(8);

@@ -1,7 +1,13 @@
-/* The promises for a time without faults: the cluster recovers by itself, serves every member promptly, rests, and takes any task. */
+/*
+ * The promises for a time without faults: the cluster recovers by itself, serves every member promptly, rests, and
+ * takes any task.
+ */
 #include "world.h"
 
-/* In ms: the bound on a recovery, the longest delay of a datagram, and the time for a call, which allows no repeated request. */
+/*
+ * In ms: the bound on a recovery, the longest delay of a datagram, and the time for a call, which allows no repeated
+ * request.
+ */
 #define RECOVERY_TIME 60000u
 #define MAX_DELAY 6000u
 #define CALL_TIME (8 * STEP)
@@ -21,14 +27,21 @@ static void remove_erased_members(void) {
   }
 }
 
-/* A board that is flashed with the next version has the running one only as a part of that file, and cannot pass it on. */
-static int leader_lacks_file(void) { return world.is_typed && leader() != NULL && leader()->wasm.running->version.length == 0; }
+/*
+ * A board that is flashed with the next version has the running one only as a part of that file, and cannot pass it on.
+ */
+static int leader_lacks_file(void) {
+  return world.is_typed && leader() != NULL && leader()->wasm.running->version.length == 0;
+}
 
 static void finish_flashing(void) {
   EACH_BOARD(each) flash(each, world.flashed);
 }
 
-/* A board with a damaged slot may return after the others have dropped that file. Its log line tells the operator to erase it. */
+/*
+ * A board with a damaged slot may return after the others have dropped that file. Its log line tells the operator to
+ * erase it.
+ */
 static void erase_stranded_boards(void) {
   EACH_BOARD(each) {
     const int lacks_file = is_up(each) && each->node.deployment.is_stalled && each->node.deployment.switch_index == 0;
@@ -36,8 +49,10 @@ static void erase_stranded_boards(void) {
   }
 }
 
-/* A restarted leader has forgotten what is committed, so a follower with a smaller partition may be unable to make room for the entry
- * that would settle it. The manual tells the operator to let another member lead. */
+/*
+ * A restarted leader has forgotten what is committed, so a follower with a smaller partition may be unable to make room
+ * for the entry that would settle it. The manual tells the operator to let another member lead.
+ */
 static void switch_off_blocked_leader(void) {
   board *head = leader();
   if (head == NULL || raft(head)->commit >= raft(head)->term_index) return;
@@ -57,7 +72,8 @@ static const char *unfinished(const board *own) {
   if (own->node.deployment.is_stalled || state == MR_DEPLOY_FETCHING) return "it never gets its file";
   if (raft(own)->applied != raft(leader())->last || raft(own)->leader != leader()->id) return "it does not catch up";
   if (mr_member_roles(member) != METALRAFT_MEMBER_ROLE_VOTER) return "it does not become a voter";
-  if (state == MR_DEPLOY_READY && find_file(own->wasm.newest->version.sha256) == file_of(own->wasm.newest->version.number, 0)) {
+  if (state == MR_DEPLOY_READY &&
+      find_file(own->wasm.newest->version.sha256) == file_of(own->wasm.newest->version.number, 0)) {
     return "its deployment never ends";
   }
   if (!world.has_key && version_of(own) < world.flashed) return "it does not switch, although all boards are flashed";
@@ -97,7 +113,8 @@ static int has_prompt_calls(board *own) {
 
 /* A single call may be slow, for example because it has to renew its session. */
 static void check_calls(board *own) {
-  for (uint32_t tries = 1; !has_prompt_calls(own); tries++) expect(own, tries < 4, "its calls are slow without any fault");
+  for (uint32_t tries = 1; !has_prompt_calls(own); tries++)
+    expect(own, tries < 4, "its calls are slow without any fault");
 }
 
 /* A command sets the timer, which fires on time despite further commands and a change of the leader. */
@@ -110,8 +127,10 @@ static void check_timer(void) {
   metalraft_transfer(&own->node.core, mr_node_now(&own->node), any_board()->id);
   own->ticks_at = 0;
   for (uint64_t due = set_at + ALARM_DELAY; own->wasm.status.due != UINT64_MAX; pass(STEP)) {
-    const int is_ready = leader() != NULL && raft(leader())->transfer_target == 0 && raft(leader())->commit >= raft(leader())->term_index;
-    if (!is_ready && due < board_time + MR_RPC_REPEAT && board_time < set_at + RECOVERY_TIME) due = board_time + MR_RPC_REPEAT;
+    const int is_ready = leader() != NULL && raft(leader())->transfer_target == 0 &&
+                         raft(leader())->commit >= raft(leader())->term_index;
+    if (!is_ready && due < board_time + MR_RPC_REPEAT && board_time < set_at + RECOVERY_TIME)
+      due = board_time + MR_RPC_REPEAT;
     expect(own, board_time <= due + 2 * CALL_TIME, "a timer fires late");
   }
   expect(own, board_time >= set_at + ALARM_DELAY, "a timer fires early");
@@ -136,10 +155,14 @@ void check_recovery(void) {
   await_rest();
 }
 
-/* A move is a fault that outlasts its round: the log may give a new board the leader's former address, where no handshake succeeds. */
+/*
+ * A move is a fault that outlasts its round: the log may give a new board the leader's former address, where no
+ * handshake succeeds.
+ */
 static int must_find_leader(board *own) {
   const board *head = leader();
-  if (head == NULL || !world.has_key || head->hardware.host <= BOARDS || mr_aead_has_session(&own->aead, head->id)) return 0;
+  if (head == NULL || !world.has_key || head->hardware.host <= BOARDS || mr_aead_has_session(&own->aead, head->id))
+    return 0;
   return mr_peers_at(&own->hardware.peers, head->hardware.host, BOARD_PORT) != head->id;
 }
 
@@ -165,8 +188,13 @@ static board *any_follower(void) { return &world.boards[(leader() - world.boards
 /* Sends a request to the leader as a Node member would, on a lane that boards do not use. */
 static void request(board *own, uint8_t kind, const uint8_t *payload, uint32_t length) {
   static uint32_t number;
-  mr_wire_send_rpc(&own->node, &(mr_rpc){.kind = kind, .peer = leader()->id, .term = raft(own)->term, .lane = 1, .number = ++number,
-                                         .payload = payload, .length = length});
+  mr_wire_send_rpc(&own->node, &(mr_rpc){.kind = kind,
+                                         .peer = leader()->id,
+                                         .term = raft(own)->term,
+                                         .lane = 1,
+                                         .number = ++number,
+                                         .payload = payload,
+                                         .length = length});
   await_rest();
 }
 
@@ -183,7 +211,8 @@ static void check_requests(void) {
   mr_put_u64(payload, raft(leader())->configuration_index - is_outdated);
   memcpy(payload + 8, members, mr_configuration_length(members, METALRAFT_BOARD_CONFIGURATION));
   request(own, MR_RPC_RECONFIGURE, payload, 8 + mr_configuration_remove(payload + 8, own->id));
-  expect(own, is_outdated ? is_member(own) : is_removed(own), "its request to leave is ignored, or is granted although it is outdated");
+  expect(own, is_outdated ? is_member(own) : is_removed(own),
+         "its request to leave is ignored, or is granted although it is outdated");
 }
 
 void check_tasks(void) {
@@ -202,7 +231,8 @@ void check_tasks(void) {
   }
   check_requests();
   /* More members come and go under one leader than any of its tables has room for. */
-  for (uint32_t left = count("operator: long series of replacements", below(8) == 0) * (MR_NODE_LANES + 2); left > 0; left--) {
+  for (uint32_t left = count("operator: long series of replacements", below(8) == 0) * (MR_NODE_LANES + 2); left > 0;
+       left--) {
     replace(any_follower());
   }
   await_rest();

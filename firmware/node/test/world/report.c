@@ -27,10 +27,11 @@ void trace(const board *own, const char *format, ...) {
 static void trace_status(const board *own) {
   const metalraft_node *state = raft(own);
   const mr_deployment *deployment = &own->node.deployment;
-  trace(own, "term %u, leader %u, snapshot %u, applied %u, last %u, %s %u members, version %u, deployment %u in state %d%s",
-        (unsigned)state->term, state->leader, (unsigned)state->snapshot_index, (unsigned)state->applied, (unsigned)state->last,
-        mr_node_member(&own->node, own->id) == NULL ? "outside" : "among", state->members, version_of(own), (unsigned)deployment->index,
-        deployment->state, deployment->is_stalled ? ", stalled" : "");
+  trace(own,
+        "term %u, leader %u, snapshot %u, applied %u, last %u, %s %u members, version %u, deployment %u in state %d%s",
+        (unsigned)state->term, state->leader, (unsigned)state->snapshot_index, (unsigned)state->applied,
+        (unsigned)state->last, mr_node_member(&own->node, own->id) == NULL ? "outside" : "among", state->members,
+        version_of(own), (unsigned)deployment->index, deployment->state, deployment->is_stalled ? ", stalled" : "");
 }
 
 void expect(const board *own, int holds, const char *flaw) {

@@ -1,8 +1,10 @@
 /*
- * A seeded world of whole boards under WAMR (docs/internals/testing.md). An operator changes the members and the machine while power
- * and network fail, and commands, reads and timers go on. One process runs one seed, and ends at the first broken rule.
+ * A seeded world of whole boards under WAMR (docs/internals/testing.md). An operator changes the members and the
+ * machine while power and network fail, and commands, reads and timers go on. One process runs one seed, and ends at
+ * the first broken rule.
  *
- * A node whose power fails within a tick runs on until that tick ends. Nothing that it does then counts, so checks begin with is_up.
+ * A node whose power fails within a tick runs on until that tick ends. Nothing that it does then counts, so checks
+ * begin with is_up.
  */
 #ifndef WORLD_H
 #define WORLD_H
@@ -18,7 +20,10 @@
 /* Bounds on the log's indexes and on the calls of a run. */
 #define MAX_INDEX 65536u
 #define MAX_CALLS 65536u
-/* In ms: a step of time, which is also a datagram's least delay; the date at time 0; and the delay of counter.ts's timer. */
+/*
+ * In ms: a step of time, which is also a datagram's least delay; the date at time 0; and the delay of counter.ts's
+ * timer.
+ */
 #define STEP 10u
 #define EPOCH UINT64_C(1800000000000)
 #define ALARM_DELAY 2000u
@@ -84,9 +89,14 @@ extern struct world {
   metalraft_plan plan;
   int is_typed, has_key, has_dates, has_smallest_log, prefers_flashing;
   uint32_t initial_members, plain_bytes, max_padding;
-  /* Drawn for each round: the percentage of datagrams that are disturbed, and the mean steps between calls and faults; 0 for none. */
+  /*
+   * Drawn for each round: the percentage of datagrams that are disturbed, and the mean steps between calls and faults;
+   * 0 for none.
+   */
   uint32_t disturbance, call_interval, fault_interval;
-  /* The history: the highest index that any board has applied, and the total, version and deployed file at that index. */
+  /*
+   * The history: the highest index that any board has applied, and the total, version and deployed file at that index.
+   */
   uint64_t applied;
   uint32_t total, version;
   const mr_version *deployed;

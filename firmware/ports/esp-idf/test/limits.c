@@ -1,6 +1,6 @@
 /*
- * The port's times and sizes in docs/reference/boards.md, each at its last accepted value and at the next. It runs on one thread and
- * a virtual clock, so it includes the sources whose steps it calls. Compile it with MR_FLASH_SMALL.
+ * The port's times and sizes in docs/reference/boards.md, each at its last accepted value and at the next. It runs on
+ * one thread and a virtual clock, so it includes the sources whose steps it calls. Compile it with MR_FLASH_SMALL.
  */
 #include <assert.h>
 
@@ -32,9 +32,14 @@ uint32_t metalraft_replica_leader(void) { return 1; }
 uint32_t metalraft_replica_machine_version(void) { return 1; }
 bool metalraft_replica_is_time_settled(void) { return true; }
 metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply) { return pass(read_delay), METALRAFT_DONE; }
-metalraft_outcome metalraft_replica_encode(const char *text, metalraft_call_kind kind, metalraft_reply *reply) { return METALRAFT_DONE; }
-metalraft_outcome metalraft_replica_propose(const void *bytes, uint32_t length, metalraft_reply *reply) { return commands++, METALRAFT_DONE; }
-metalraft_outcome metalraft_replica_query(const void *bytes, uint32_t length, metalraft_consistency consistency, metalraft_reply *reply) {
+metalraft_outcome metalraft_replica_encode(const char *text, metalraft_call_kind kind, metalraft_reply *reply) {
+  return METALRAFT_DONE;
+}
+metalraft_outcome metalraft_replica_propose(const void *bytes, uint32_t length, metalraft_reply *reply) {
+  return commands++, METALRAFT_DONE;
+}
+metalraft_outcome metalraft_replica_query(const void *bytes, uint32_t length, metalraft_consistency consistency,
+                                          metalraft_reply *reply) {
   *(uint8_t *)reply->result = 1;
   return METALRAFT_DONE;
 }
@@ -93,10 +98,13 @@ static int take(struct driver *driver, char *byte) {
   return 1;
 }
 
-esp_err_t uart_driver_install(uart_port_t port, int rx_bytes, int tx_bytes, int queue_size, QueueHandle_t *queue, int flags) {
+esp_err_t uart_driver_install(uart_port_t port, int rx_bytes, int tx_bytes, int queue_size, QueueHandle_t *queue,
+                              int flags) {
   return drivers[0].capacity = rx_bytes, ESP_OK;
 }
-esp_err_t usb_serial_jtag_driver_install(usb_serial_jtag_driver_config_t *config) { return drivers[1].capacity = config->rx_buffer_size, ESP_OK; }
+esp_err_t usb_serial_jtag_driver_install(usb_serial_jtag_driver_config_t *config) {
+  return drivers[1].capacity = config->rx_buffer_size, ESP_OK;
+}
 int uart_read_bytes(uart_port_t port, void *into, uint32_t length, TickType_t ticks) { return take(&drivers[0], into); }
 int usb_serial_jtag_read_bytes(void *into, uint32_t length, TickType_t ticks) { return take(&drivers[1], into); }
 
@@ -114,13 +122,22 @@ static esp_partition_t area = {.address = PAGE - SECTOR};
 static uint8_t cells[MIB + PAGE];
 static unsigned mappings;
 
-const esp_partition_t *esp_partition_find_first(esp_partition_type_t type, esp_partition_subtype_t subtype, const char *label) { return &area; }
-esp_err_t esp_partition_read(const esp_partition_t *from, size_t at, void *into, size_t size) { return memcpy(into, cells + at, size), ESP_OK; }
-esp_err_t esp_partition_write(const esp_partition_t *to, size_t at, const void *from, size_t size) { return memcpy(cells + at, from, size), ESP_OK; }
-esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t at, size_t size) { return memset(cells + at, 0xff, size), ESP_OK; }
+const esp_partition_t *esp_partition_find_first(esp_partition_type_t type, esp_partition_subtype_t subtype,
+                                                const char *label) {
+  return &area;
+}
+esp_err_t esp_partition_read(const esp_partition_t *from, size_t at, void *into, size_t size) {
+  return memcpy(into, cells + at, size), ESP_OK;
+}
+esp_err_t esp_partition_write(const esp_partition_t *to, size_t at, const void *from, size_t size) {
+  return memcpy(cells + at, from, size), ESP_OK;
+}
+esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t at, size_t size) {
+  return memset(cells + at, 0xff, size), ESP_OK;
+}
 void esp_partition_munmap(esp_partition_mmap_handle_t handle) { mappings--; }
-esp_err_t esp_partition_mmap(const esp_partition_t *of, size_t at, size_t size, esp_partition_mmap_memory_t memory, const void **bytes,
-                             esp_partition_mmap_handle_t *handle) {
+esp_err_t esp_partition_mmap(const esp_partition_t *of, size_t at, size_t size, esp_partition_mmap_memory_t memory,
+                             const void **bytes, esp_partition_mmap_handle_t *handle) {
   *bytes = cells + at;
   *handle = mappings++;
   return ESP_OK;
@@ -153,8 +170,10 @@ static void check_small_locations(void) {
   for (uint64_t index = 1; index <= 2 * MIB / sizeof entry; index++) {
     entry[2] = index;
     assert(mr_flash_log_append(&log, index, (uint8_t *)entry, sizeof entry) == MR_FLASH_OK);
-    if (index % 200 == 0) assert(mr_flash_log_compact(&log, index - 100) == MR_FLASH_OK && open_log(&log) == MR_FLASH_OK);
-    assert(mr_flash_log_read(&log, index, 1, (uint8_t *)found, sizeof found) > 0 && memcmp(found, entry, sizeof entry) == 0);
+    if (index % 200 == 0)
+      assert(mr_flash_log_compact(&log, index - 100) == MR_FLASH_OK && open_log(&log) == MR_FLASH_OK);
+    assert(mr_flash_log_read(&log, index, 1, (uint8_t *)found, sizeof found) > 0 &&
+           memcmp(found, entry, sizeof entry) == 0);
   }
 }
 

@@ -1,4 +1,6 @@
-/** Follows the values of all foreign keys from script to script, to find rows that lose their parent and get another. */
+/**
+ * Follows the values of all foreign keys from script to script, to find rows that lose their parent and get another.
+ */
 
 import { isStoreFailure } from "../../store-errors.js";
 import { type Queryable, selectRows } from "../driver.js";

@@ -26,7 +26,10 @@ const PAGE_BYTES = 1 << 20;
 const CHECK_MS = 5000;
 /** After this many checks a stream sends its revision as a heartbeat: proxies close silent connections. */
 const CHECKS_PER_SIGN = 3;
-/** After this many checks in a row without a leader or a working disk, a stream ends, so that the client asks another node. */
+/**
+ * After this many checks in a row without a leader or a working disk, a stream ends, so that the client asks another
+ * node.
+ */
 const CHECKS_WITHOUT_LEADER = 2;
 const STREAM_HEADERS = {
   "content-type": "text/event-stream; charset=utf-8",
