@@ -29,7 +29,7 @@ export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaP
   const remedy = "use a new id and an empty directory";
   if (standalone === true && members.length > 1)
     return (
-      `${directory} belongs to a cluster of ${nameMembers(members)}. ` + `To reach them, give members or join as before`
+      `${directory} belongs to a cluster of ` + `${nameMembers(members)}. To reach them, give members or join as before`
     );
   if (join === undefined || !isVoter(id)) return undefined;
   if (members.length === 1)
