@@ -75,7 +75,7 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
   const cluster = terminal.start("npm run cluster");
   await cluster.prints(/type here/);
   expectAsPrinted("npm run cluster", cluster.output());
-  expect(await terminal.run(/npx metalraft status[^"]*/.exec(cluster.output())?.[0] ?? "")).toContain("leader");
+  expect(await terminal.run(/npx metalraft status[^"]*/.exec(cluster.output())?.[0] ?? "")).toContain("LEADER");
   await page.reload();
   await book("Ada");
   cluster.type("kill");
