@@ -86,7 +86,7 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
   cluster.type("deploy");
   await cluster.prints(/restarting member 1/);
   await book("Cleo");
-  await cluster.prints(/serves version 3 at \S+ once the cluster.*bundle \w+ is active/s);
+  await cluster.prints(/serves version 3.*bundle \w+ is active/s);
   await book("Dan");
   await sees("Free seats: 12");
   await cluster.pressCtrlC();

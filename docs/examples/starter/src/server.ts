@@ -80,8 +80,7 @@ async function stop() {
 // scripts/cluster.ts stops a member by disconnecting from it, because Windows has no SIGTERM.
 for (const event of ["SIGINT", "SIGTERM", "disconnect"]) process.on(event, stop);
 if (process.connected === false) void stop();
-const isAhead = replica.version > 0 && replica.version < machine.version;
-log(`serves version ${machine.version} at ${settings.url}${isAhead ? " once the cluster has activated it" : ""}`);
+log(`serves version ${machine.version} at ${settings.url}`);
 
 await replica.stopped;
 process.off("disconnect", stop);
