@@ -37,6 +37,8 @@ export class Network {
   readonly #moved = new Map<NodeId, string>();
   /** The lines that were used, by "from>to". */
   readonly #lines = new Map<string, Line>();
+  /** By receiver and sender, when the last of the messages sent so far arrives, in microseconds. */
+  readonly #arrivals = new Map<NodeId, Map<NodeId, number>>();
   #moves = 0;
 
   constructor(
@@ -105,6 +107,11 @@ export class Network {
     return this.#cut.size > 0 && this.#cut.has(`${from}>${to}`);
   }
 
+  /** The time, in ms, by which all messages on a link have arrived. A cut does not stop those in flight. */
+  lastArrival(from: NodeId, to: NodeId): number {
+    return Math.ceil((this.#arrivals.get(to)?.get(from) ?? 0) / MICROSECONDS);
+  }
+
   /**
    * Draws the outcome of data on a connection, which is never duplicated.
    * @param what describes the data
@@ -148,6 +155,8 @@ export class Network {
       return;
     }
     const time = more + crossing + this.#delay(site, () => describeMessage(bytes));
+    const arrivals = this.#arrivals.get(to) ?? new Map<NodeId, number>();
+    this.#arrivals.set(to, arrivals.set(from.id, Math.max(arrivals.get(from.id) ?? 0, queue.now + time)));
     queue.at(queue.now + time, EventLabel.MESSAGE, to, () => {
       const station = this.#stations.get(to);
       if (station?.incarnation.alive !== true) this.#hint(from, to);

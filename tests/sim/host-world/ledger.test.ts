@@ -32,6 +32,7 @@ async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes:
 describe("a world of replicas", () => {
   it.each<[string, Partial<ReplicaScenario>, string[]]>([
     ["log-loss", {}, ["emptied replicas refused", "successors of lost members"]],
+    ["log-loss:10,blackout:10", {}, ["limit: a member loses its data, and reaches no peer at its next start"]],
     ["membership,split,stall", {}, ["members replaced", "tasks that overlap"]],
     ["deploy:10", {}, ["edited replays stopped", "canaries rolled back", "notice: commands-withdrawn"]],
     ["deploy:10", {}, ["wrong previous versions healed"]],

@@ -16,7 +16,7 @@ import { mayLoseWrites } from "../settings.js";
 const OUTBOX = { pending: "pending", done: "sent", failed: "failed", concurrency: 3, timeout: 400 };
 /** The ms after which a live query that has failed is opened again. */
 const RELOAD_MS = 500;
-/** The ms within which a message in flight arrives, and a member acts on it. */
+/** The ms within which a member acts on an event. */
 const NOTICE_MS = 5;
 
 /** The state of the application in one process, once its replica has started. */
@@ -30,7 +30,7 @@ interface Run {
   job?: { readonly signal: AbortSignal; readonly token: number; deposedAt?: number; hasEnded: boolean };
   /** The latest term that the member has led, and the last index at which a command had run by its beginning. */
   led?: { readonly term: number; readonly index: number };
-  /** Since when, in ms, the member has been cut off from all others. */
+  /** From when, in ms, the member is cut off from all others, and no message in flight can confirm its lead. */
   aloneSince?: number | undefined;
   /** Whether the member was sound when its program began to stop it. */
   wasSound?: boolean;
@@ -88,7 +88,8 @@ export class Application {
       const isPeer = ({ id }: LedgerHost) => id !== host.id && (replica.node.roles(id) & 1) !== 0;
       const peers = network.isWhole ? [] : hosts.filter(isPeer);
       const isAlone = peers.length > 0 && peers.every(({ id }) => network.isCut(id, host.id));
-      run.aloneSince = isAlone ? (run.aloneSince ?? milliseconds) : undefined;
+      if (!isAlone) run.aloneSince = undefined;
+      else run.aloneSince ??= Math.max(milliseconds, ...peers.map(({ id }) => network.lastArrival(id, host.id)));
     }
   }
 
@@ -134,8 +135,7 @@ export class Application {
     const violate = (deed: string) => this.#violate(run, "outbox", `sends item ${id} ${deed}`);
     const earlier = this.#accepted.get(id);
     if (run.led?.term !== token) violate(`with the token ${token}, which is not of its term`);
-    // A delayed message may still confirm the lead.
-    if (this.#isLongAgo(host, aloneSince) && !world.settings.faults.has("delay")) violate("while it is cut off");
+    if (this.#isLongAgo(host, aloneSince)) violate("while it is cut off");
     if (earlier?.run === run && earlier.token === token && !earlier.signal.aborted && oracle.state === "equal")
       violate("twice in one term");
     if ([...sending].filter(({ aborted }) => !aborted).length >= OUTBOX.concurrency) violate("beyond its concurrency");

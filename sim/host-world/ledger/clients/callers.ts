@@ -91,8 +91,9 @@ export class Callers {
 
   /** Checks that a local query has all items that its member acknowledged, even after a restart without lost writes. */
   readOwn(host: LedgerHost): Promise<Ending> {
+    if (host.isEmptied) host.oracle.meet("a member loses its data, and reaches no peer at its next start");
     const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
-    return this.read(host, undefined, mayLoseWrites(this.world.settings) ? [] : own);
+    return this.read(host, undefined, host.isEmptied || mayLoseWrites(this.world.settings) ? [] : own);
   }
 
   /** Checks that a live query begins with a current result, also if it shares the work of an earlier one. */
