@@ -65,10 +65,10 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
       const [one, two, three] = await Promise.all([start(1), start(2), start(3)]);
       await until(two, "put mode heat", /^ok/);
       expect(await until(three, "get mode", /^value/)).toMatch(/ heat$/);
-      expect(await one.ask("put mode off")).toMatch(/^refused: this node was founded with other members/);
+      expect(await one.ask("put mode off")).toMatch(/^refused: this node was created with other members/);
       expect(await one.ask("get mode")).toMatch(/^refused/);
-      await logs(one, "is refused: it was founded with other members");
-      await logs(two, "node 1 is refused: it was founded with other members");
+      await logs(one, "is refused: it was created with other members");
+      await logs(two, "node 1 is refused: it was created with other members");
     },
   );
 
@@ -81,7 +81,7 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
     const one = await started({ ...options(1), members: members(1, 2, 3) });
     const hint = "to keep its data, name only those that `members` shows; otherwise erase its log";
     expect(await one.ask("put mode off")).toMatch(
-      new RegExp(`^refused: this node was founded with other members.*${hint}$`),
+      new RegExp(`^refused: this node was created with other members.*${hint}$`),
     );
     await logs(one, `${hint}. Until then it does not lead`);
     expect(await one.ask("members")).toBe(`1 voter ${address(1)}`);
@@ -97,7 +97,7 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
     await Promise.all([one.kill(), two.kill()]);
     rmSync(options(1).flash);
     await started({ ...options(2), members: members(1, 2), flags: ["--election-timeout", "100000"] });
-    await logs(await start(1), "this node's log is empty, and another member's is that of a founded cluster");
+    await logs(await start(1), "this node's log is empty, and another member's is that of an existing cluster");
   });
 
   it("refuse one of another cluster that has the same ids", async () => {
@@ -126,8 +126,8 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
     const [two] = await Promise.all([start(2), start(3)]);
     await until(two, "put mode heat", /^ok/);
     await old.start();
-    await logs(old, "is refused: it was founded apart from this node");
-    await logs(two, "node 1 is refused: it was founded apart from this node");
+    await logs(old, "is refused: it was created apart from this node");
+    await logs(two, "node 1 is refused: it was created apart from this node");
     expect(await old.ask("get mode")).toMatch(/^refused/);
     expect(await until(two, "get mode", /^value/)).toMatch(/ heat$/);
   });

@@ -187,9 +187,9 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
     while ((await found(3)) === first);
     const [one, stranger, three] = await Promise.all([start(), patient(2), patient(3)]);
     await until(three, "propose", /^ok/);
-    await eventually("the refusal", () => stranger.log.includes("is refused: it was founded apart") || undefined);
+    await eventually("the refusal", () => stranger.log.includes("is refused: it was created apart") || undefined);
     await eventually("the notice", () =>
-      notices.find((text) => text.includes("node 2 is refused: it was founded apart")),
+      notices.find((text) => text.includes("node 2 is refused: it was created apart")),
     );
     expect(await stranger.status()).toMatchObject({ leader: 0, commit: 0 });
 

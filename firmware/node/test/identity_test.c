@@ -48,7 +48,7 @@ static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *datagram) {
 
 static void count_refusals(uint32_t id, const char *line) {
   (void)id;
-  rejections += strstr(line, "is refused: it was founded apart from this node. Erase the log") != NULL;
+  rejections += strstr(line, "is refused: it was created apart from this node. Erase the log") != NULL;
 }
 
 static void ignore(void *context, const mr_completion *completion) { (void)context, (void)completion; }

@@ -50,8 +50,8 @@ describe.skipIf(!boardIsBuilt)("a cluster with boards", () => {
     cpSync(shelf, filesOf(cluster, 2), { recursive: true });
     await cluster.start(2);
 
-    await cluster.logs(2, "node 1 is refused: it was founded apart from this node");
-    await cluster.logs(1, "node 2 is refused: it was founded apart from this node");
+    await cluster.logs(2, "node 1 is refused: it was created apart from this node");
+    await cluster.logs(1, "node 2 is refused: it was created apart from this node");
     await new Kept(cluster).write("after", "yes", [1, 3]);
     expect(await cluster.status(2)).toMatchObject({ leader: 0, commit: 0 });
   });
@@ -64,7 +64,7 @@ describe.skipIf(!boardIsBuilt)("a cluster with boards", () => {
     expect(ran.code).toBe(0);
     cluster.startAgain(1);
     expect(await cluster.identity([1])).not.toBe(before);
-    await cluster.logs(1, "is refused: it was founded apart from this node");
+    await cluster.logs(1, "is refused: it was created apart from this node");
     await eventually("the value", async () => (await cluster.local(1, "mode")) === "heat" || undefined);
   });
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { StartProgress } from "../../../../host/cli/boards/start-progress.js";
 
-const refuses = (id: number) => `metalraft: node ${id} is refused: it was founded apart from this node. Erase the log`;
+const refuses = (id: number) => `metalraft: node ${id} is refused: it was created apart from this node. Erase the log`;
 
 test("boards without a leader", () => {
   const progress = new StartProgress("boards", 4);
@@ -17,7 +17,7 @@ test("a leader that refuses the member ends the start at once", () => {
   const progress = new StartProgress("boards", 4);
   progress.onLog(2, refuses(4));
   expect(() => progress.check(2, 0)).toThrow(
-    `board 2 leads, and refuses node 4 (it was founded apart from this node): move ${join("boards", "server")} away`,
+    `board 2 leads, and refuses node 4 (it was created apart from this node): move ${join("boards", "server")} away`,
   );
 });
 

@@ -233,7 +233,7 @@ describe("nodes among boards", () => {
         await cluster.step();
         expect([node.status.leader, node.status.lastIndex]).toEqual([0, lastIndex]);
       }
-      expect(cluster.refusals[0]).toMatch(/is refused: it was founded apart .* empty its data directory/);
+      expect(cluster.refusals[0]).toMatch(/is refused: it was created apart .* empty its data directory/);
     },
   );
 });
