@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { changedEnums } from "../../wasm-machine/changes.js";
 import { identityOf, type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 
+export const earlierPath = (directory: string, sha256: string) => join(directory, `${sha256.slice(0, 8)}.wasm`);
+
 /**
  * Copies a file into a directory, unless the file is missing or stays the same. The copy is named as a board's `status` shows it.
  * @returns a warning, unless the next machine takes over from that file
@@ -19,7 +21,7 @@ export function keepEarlier(file: string, directory: string, next: MachineFile):
     const same = readMachineFile(bytes);
     return same.enums.length > 0 ? changedEnums(same, next.enums) : [];
   }
-  const kept = join(directory, `${sha256.slice(0, 8)}.wasm`);
+  const kept = earlierPath(directory, sha256);
   mkdirSync(directory, { recursive: true });
   writeFileSync(kept, bytes);
   if (sha256 === next.previous?.sha256) return [];

@@ -139,11 +139,9 @@ export class Project {
     return [this.path(ProjectFile.RUNNING)].find(existsSync);
   }
 
-  /** The path of the machine that the cluster presumably runs. An image with a later version counts as flashed. */
+  /** The path of the machine that the cluster runs, as far as this directory knows. */
   get runningMachine(): string | undefined {
-    const { imageMachine: image, recordedMachine: recorded } = this;
-    if (image === undefined || recorded === undefined) return recorded ?? image;
-    return readMachine(image).version > readMachine(recorded).version ? image : recorded;
+    return this.recordedMachine ?? this.imageMachine;
   }
 
   recordRunning(bytes: Uint8Array): void {

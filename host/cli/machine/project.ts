@@ -14,6 +14,7 @@ import { askPassword } from "../flags/ask-password.js";
 import { directoryPath } from "../flags/flags.js";
 import { say, UsageError } from "../process/output.js";
 import { checkComponentDirectory, copyFiles, exampleDirectory, writeComponent } from "./component.js";
+import { earlierPath } from "./earlier.js";
 import { COMPONENT_ENGINES, type ComponentEngine, engineWith } from "./engine.js";
 import { checkMain } from "./main-fixes.js";
 import { naming } from "./naming.js";
@@ -101,9 +102,7 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const file = readMachineFile(bytes);
   const name = basename(source, ".ts");
   const warnings = [...built.warnings];
-  const recorded = flags.previous ?? project.recordedMachine ?? previous;
-  if (recorded !== previous && running?.sha256 !== file.sha256)
-    warnings.push(`this follows the last image. If you have not flashed that, run again with --previous ${recorded}`);
+  if (running && flags.previous === undefined) warnings.push(...checkLastImage(project, running, file));
   if (!existsSync(project.path("main"))) copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
   if (isNew) writeBuildFiles(project, name);
   else if (!project.setting("DATAGRAM_KEY"))
@@ -136,6 +135,15 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   say(`next:  cd ${shellWord(directory)}`);
   say("       idf.py set-target esp32c3");
   say("       idf.py -p PORT flash monitor, and type create on the first board, join on each other one");
+}
+
+/** @returns a warning if the next machine skips the last image. Only the user knows whether that was flashed. */
+function checkLastImage(project: Project, running: MachineFile, next: MachineFile): string[] {
+  if (project.imageMachine === undefined) return [];
+  const { sha256, version } = readMachine(project.imageMachine);
+  if (version <= running.version || sha256 === next.sha256) return [];
+  const kept = shellWord(earlierPath(project.path(ProjectFile.COMPONENT, "earlier"), sha256));
+  return [`if you have flashed the last image, the boards will not run this one: run again with --previous ${kept}`];
 }
 
 /** The example's files beside `main` and CMakeLists.txt. */

@@ -56,20 +56,21 @@ test("running it again keeps the key, the user's files and the lineage of the ma
   expect(() => project.token("page")).toThrow("copy sdkconfig.secrets");
 });
 
-test("each flashed edit follows the one before, although machine serve saw only the first", patient, async () => {
+test("an edit follows the version that machine serve saw, and warns of a later image", patient, async () => {
   const { at, run } = desk();
   const project = new Project(at("p"));
   const image = () => readMachine(project.imageMachine ?? "");
   await run("project", at("p"), "--wifi", "");
   project.recordRunning(readFileSync(project.imageMachine ?? ""));
-  for (const version of [2, 3]) {
-    const { sha256 } = image();
-    appendFileSync(at("count.ts"), `export function set${version}(): void { count = ${version}; }`);
-    expect((await run("project", at("p"))).includes(`--previous ${at("p/running.wasm")}`)).toBe(version === 3);
-    expect([image().version, image().previous?.sha256]).toEqual([version, sha256]);
-  }
-  expect(await run("project", at("p"), "--previous", at("p/running.wasm"))).not.toContain("--previous");
-  expect(image().version).toBe(2);
+  const first = image();
+  appendFileSync(at("count.ts"), "export function two(): void { count = 2; }");
+  expect(await run("project", at("p"))).not.toContain("--previous");
+  const second = image();
+  appendFileSync(at("count.ts"), "export function three(): void { count = 3; }");
+  const [, kept = ""] = /--previous '?(.*\.wasm)/.exec(await run("project", at("p"))) ?? [];
+  expect(image().previous?.sha256).toBe(first.sha256);
+  expect(await run("project", at("p"), "--previous", kept)).not.toContain("--previous");
+  expect(image().previous?.sha256).toBe(second.sha256);
 });
 
 test("a project keeps its main/, hears what that lacks, and gets a new one once that is moved", patient, async () => {
