@@ -72,6 +72,16 @@ static void read_schema(mr_wasm_file *file, mr_wasm_span json) {
   if (take_text(&json, ",\"origin\":\"")) file->version.lineage = take_number(&json, 16);
 }
 
+static uint32_t requested_stack(mr_wasm_span notes) {
+  uint32_t key;
+  for (const char *text; (text = mr_wasm_next_row(&notes, &key)) != NULL;) {
+    mr_wasm_span row = {(const uint8_t *)text, (uint32_t)strlen(text)};
+    const uint32_t bytes = take_text(&row, "stack ") ? take_number(&row, 10) : 0;
+    if (bytes > 0) return bytes;
+  }
+  return 0;
+}
+
 static void set_identity(mr_wasm_file *file, const uint8_t sha256[MR_SHA256_BYTES]) {
   mr_version *version = &file->version;
   memcpy(version->sha256, sha256, MR_SHA256_BYTES);
@@ -153,12 +163,14 @@ uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t
   set_identity(&files[0], sha256);
   files[0].version.bytes = bytes;
   files[0].version.length = length;
+  files[0].stack_bytes = requested_stack(files[0].enums);
   if (previous.length == 0) return 1;
   files[1] = files[0];
   files[1].version.previous = &files[0].version;
   const mr_wasm_span previous_sha256 = take(&previous, MR_SHA256_BYTES);
   if (!read_sections(&files[0], previous, &previous)) return 0;
   set_identity(&files[0], previous_sha256.bytes);
+  files[0].stack_bytes = files[1].stack_bytes;
   return 2;
 }
 

@@ -21,6 +21,8 @@ typedef struct mr_wasm_file {
   uint32_t format;
   uint32_t memory_bytes;
   uint32_t state_bytes;
+  /* The stack that the notes request for WAMR's fast interpreter; 0 if the default is enough. */
+  uint32_t stack_bytes;
   /* Without the custom sections. */
   mr_wasm_span module;
   /* Tables, with rows of | u32 key | text | 0 |. */

@@ -33,10 +33,12 @@ enum {
   COPY_BYTES = 6
 };
 
-/* Enough for the calls that `metalraft machine build` allows. */
+/* Enough for the calls that `metalraft machine build` allows. A file with many constants requests more. */
 #ifndef METALRAFT_MACHINE_STACK_BYTES
 #define METALRAFT_MACHINE_STACK_BYTES 4096u
 #endif
+/* A frame takes up to half of the stack, and a port may address its operands with 16 signed bits. */
+#define MAX_REQUESTED_STACK 65536u
 
 enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, STILL_DUE = 6, MALFORMED = 7, UNKNOWN_CALL = 8, FIRST_KEY = 1 << 30 };
 enum { NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3, OTHER_SWITCH = -4, NO_ROOM = -5 };
@@ -114,12 +116,21 @@ static const mr_version *set_slot(void *context, uint32_t slot, const uint8_t *b
   return count == 0 ? NULL : &pair[count - 1].version;
 }
 
+static uint32_t larger_of(uint32_t one, uint32_t other) { return one > other ? one : other; }
+
+/* Only WAMR's fast interpreter keeps constants on the stack. */
+static uint32_t stack_for(const mr_wasm_file *file) {
+  const int is_fast = strcmp(mr_engine_name(), "fast") == 0 || strcmp(mr_engine_name(), "hybrid") == 0;
+  return larger_of(METALRAFT_MACHINE_STACK_BYTES, is_fast ? file->stack_bytes : 0);
+}
+
 /* Replaces the open module. The new one has its initial state. */
 static int32_t open_module(mr_wasm_machine *wasm, const mr_wasm_file *file) {
-  const mr_instance_options options = {file->module.bytes, file->module.length, file->version.sha256, METALRAFT_MACHINE_STACK_BYTES, 0};
+  const mr_instance_options options = {file->module.bytes, file->module.length, file->version.sha256, stack_for(file), 0};
   mr_instance_close(&wasm->instance);
   wasm->running = file;
   write_name(wasm->name, file);
+  if (options.stack_bytes > larger_of(METALRAFT_MACHINE_STACK_BYTES, MAX_REQUESTED_STACK)) return NO_ROOM;
   if (mr_instance_open(&wasm->instance, &options, wasm->error) != 0) {
     return strstr(wasm->error, "allocate") != NULL || strstr(wasm->error, "no room") != NULL ? NO_ROOM : ENGINE_FAILED;
   }
@@ -134,8 +145,6 @@ static void stop(void *context) {
   mr_engine_free(wasm->state);
   wasm->state = NULL;
 }
-
-static uint32_t larger_of(uint32_t one, uint32_t other) { return one > other ? one : other; }
 
 /* Closes the module, so that the state's copy changes its size in place. It keeps room for the image's machines. */
 static int32_t resize_state(mr_wasm_machine *wasm, uint32_t bytes) {

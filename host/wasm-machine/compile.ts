@@ -10,11 +10,12 @@ import { type Copy, format1, type MachineFile, readMachineFile, writeMachineFile
 import { At, MachineFileError, WrapperAt } from "./layout.js";
 import { WasmProgram } from "./program.js";
 import type { Call, Field } from "./schema.js";
-import { verifyBuild } from "./verify.js";
+import { checkStack, stackRequestOf } from "./stack.js";
+import { verifyMachine } from "./verify.js";
 
 export interface BuiltMachine {
   readonly bytes: Uint8Array;
-  /** The places where an upgrade loses a value, or does something other than the source suggests. */
+  /** The places where an upgrade loses a value, or does something other than the source suggests; a large stack. */
   readonly warnings: readonly string[];
   /** Whether the upgrade loses values, gives them another meaning, or migrates them a second time. The warnings say which. */
   readonly endangersState?: boolean;
@@ -43,7 +44,7 @@ function assemble(
   copies: readonly Copy[] = [],
 ): Uint8Array {
   const { layout, module, texts } = built;
-  const bytes = writeMachineFile({
+  const content = {
     format: 2,
     module,
     memoryBytes: layout.image.length,
@@ -58,8 +59,10 @@ function assemble(
     migration: previous && exports.migration,
     previous,
     copies: mergeCopies(copies),
-  });
-  verifyBuild(bytes);
+  };
+  // A board also runs the previous machine from this file.
+  const bytes = writeMachineFile(content, Math.max(stackRequestOf(content), previous ? stackRequestOf(previous) : 0));
+  verifyMachine(bytes);
   return bytes;
 }
 
@@ -120,7 +123,7 @@ async function buildOverFormat1(compiler: Compiler, exports: Exports, released: 
   } catch (error) {
     if (!(error instanceof MachineFileError)) throw error;
     const bytes = writeMachineFile(previous);
-    verifyBuild(bytes);
+    verifyMachine(bytes);
     const lack = "the file has format 1, without the texts of assertions and without trailing zeros in numbers";
     return { bytes, warnings: [`${lack}. In format 2, ${error.message}`] };
   }
@@ -132,7 +135,11 @@ async function buildOverFormat1(compiler: Compiler, exports: Exports, released: 
  * @throws {MachineFileError} with the compiler's messages, or with what no machine may have
  */
 export async function buildMachine(source: string, previous?: MachineFile): Promise<BuiltMachine> {
-  const compiler = await Compiler.for(source);
+  const built = await buildWith(await Compiler.for(source), previous);
+  return { ...built, warnings: [...built.warnings, ...checkStack(readMachineFile(built.bytes))] };
+}
+
+async function buildWith(compiler: Compiler, previous: MachineFile | undefined): Promise<BuiltMachine> {
   const exports = await readExports(compiler);
   // This also refuses what interface 1 does not allow.
   const released = exports.handlers.length === 0 ? await buildFormat1(compiler) : undefined;

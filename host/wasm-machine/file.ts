@@ -15,11 +15,10 @@ const SHA256_BYTES = 32;
 const COPY_BYTES = 6;
 /** The table that is no part of a machine's identity. */
 const NOTES = "notes";
-/**
- * The row of the notes that holds the file's identity, and so shows damage to a file that can be deployed. The other
- * rows are enums.
- */
+/** The row of the notes that holds the file's identity, and so shows damage to a file that can be deployed. */
 const IDENTITY_ROW = /^sha256 ([0-9a-f]{64})$/;
+/** The row that requests a larger stack. All further rows are enums. */
+const STACK_ROW = /^stack \d+$/;
 const BUILD = "make it with metalraft machine build";
 
 /** Bytes that an upgrade takes from the old state. Both offsets count from the start of a state. */
@@ -127,8 +126,10 @@ function embed(file: MachineFile): Buffer {
   return Buffer.concat([Buffer.from(file.sha256, "hex"), runnable]);
 }
 
-export function writeMachineFile(content: MachineContent): Uint8Array {
+/** @param stackRequest the bytes of stack that boards need, if their default is too small */
+export function writeMachineFile(content: MachineContent, stackRequest = 0): Uint8Array {
   const notes = content.enums.map((each) => formatEnum(each, content.calls));
+  if (stackRequest > 0) notes.push(`stack ${stackRequest}`);
   if (content.previous !== undefined) notes.push(`sha256 ${digestOf(writeSections(content, [])).toString("hex")}`);
   return writeSections(content, notes);
 }
@@ -225,7 +226,7 @@ function read(bytes: Buffer, sha256: string): MachineFile {
     memoryBytes,
     stateBytes,
     ...parseEnums(
-      notes.filter((row) => !IDENTITY_ROW.test(row)),
+      notes.filter((row) => !IDENTITY_ROW.test(row) && !STACK_ROW.test(row)),
       calls,
     ),
     texts,

@@ -1,7 +1,17 @@
 /** Estimates the stack that a machine takes in WAMR's interpreters. A board that runs out of it has to stop. */
 
-import { ACCESSES, ExportKind, type Instruction, Op, opensBlock, type ParsedModule, ValueType } from "./binary.js";
-import { MachineFileError } from "./layout.js";
+import {
+  ACCESSES,
+  ExportKind,
+  type Instruction,
+  Op,
+  opensBlock,
+  type ParsedModule,
+  parseModule,
+  ValueType,
+} from "./binary.js";
+import type { MachineContent } from "./file.js";
+import { MAX_STACK_BYTES, MachineFileError } from "./layout.js";
 
 /** The parts of a frame, in bytes: its head, with and without some operands; a value; and an open block. */
 const FRAME = { head: 48, headWithOperands: 96, value: 8, block: 20 };
@@ -106,4 +116,22 @@ export function stackBytesOf(module: ParsedModule): number {
   });
   // One more frame stands for the host.
   return Math.max(nestingBytesOf(module), (FRAME.headWithOperands + onBoard) / 2);
+}
+
+/** The stack that a machine needs under WAMR's fast interpreter; 0 if a board's default is enough. */
+export function stackRequestOf({ module }: MachineContent): number {
+  const bytes = stackBytesOf(parseModule(module));
+  return bytes > MAX_STACK_BYTES ? 2 * bytes : 0;
+}
+
+/** @returns a warning if a machine needs more than a board's default stack */
+export function checkStack(file: MachineContent): string[] {
+  const bytes = stackRequestOf(file);
+  if (bytes === 0) return [];
+  // Format 1 has no notes, and so cannot request a stack.
+  const boards = file.format === 1 ? "boards" : "boards whose firmware is 1.1.0 or older";
+  return [
+    `the machine takes about ${bytes} bytes of stack with the engines WAMR fast and hybrid, and may stop ${boards}: ` +
+      "shorten the longest functions with loops, and keep lists of numbers in a StaticArray",
+  ];
 }

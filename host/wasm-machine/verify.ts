@@ -58,24 +58,6 @@ export function verifyMachine(bytes: Uint8Array): MachineFacts & { readonly stac
 }
 
 /**
- * Checks a file that was just built. Files of earlier releases may need more stack, and still load.
- * @throws {MachineFileError}
- */
-export function verifyBuild(bytes: Uint8Array): void {
-  expectStack(
-    verifyMachine(bytes).stackBytes,
-    "shorten the longest functions with loops, and keep lists of numbers in a StaticArray",
-  );
-}
-
-function expectStack(bytes: number, hint: string): void {
-  if (bytes <= MAX_STACK_BYTES) return;
-  throw new MachineFileError(
-    `its deepest chain of calls takes about ${bytes} bytes of stack, and a machine at most ${MAX_STACK_BYTES}: ${hint}`,
-  );
-}
-
-/**
  * Checks a file's own module, and not that of its previous machine.
  * @throws {MachineFileError}
  */
@@ -103,6 +85,9 @@ export function verifyModule(file: MachineFile): MachineFacts {
       expect(hasAt(code, 0, entry(code[2]?.operand ?? 0)), "an export does not limit its steps");
     else checkGuards(code, Math.max(scratch, 0), memoryBytes);
   }
-  expectStack(nestingBytesOf(module), "nest fewer calls and blocks");
-  return { memoryBytes, stateBytes };
+  const stackBytes = nestingBytesOf(module);
+  if (stackBytes <= MAX_STACK_BYTES) return { memoryBytes, stateBytes };
+  throw new MachineFileError(
+    `its deepest chain of calls takes about ${stackBytes} bytes of stack, and a machine at most ${MAX_STACK_BYTES}: nest fewer calls and blocks`,
+  );
 }

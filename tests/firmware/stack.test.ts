@@ -1,16 +1,12 @@
-/** The largest functions that a build accepts run in a chip's stack, which is a quarter of a process's. */
+/** Large functions run with a chip's default stack, which is a quarter of a process's, or request a larger one. */
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
-import { Compiler } from "../../host/wasm-machine/compiler/assemblyscript.js";
-import { readExports } from "../../host/wasm-machine/compiler/exports.js";
-import { buildFormat2 } from "../../host/wasm-machine/compiler/module.js";
-import { writeMachineFile } from "../../host/wasm-machine/file.js";
+import { identityOf, type MachineFile, writeMachineFile } from "../../host/wasm-machine/file.js";
 import { MAX_STACK_BYTES } from "../../host/wasm-machine/layout.js";
-import { wasmMachine } from "../../host/wasm-machine/wasm-machine.js";
-import { build, COMPILE_TIMEOUT, sourceFile } from "../host/wasm-machine/sources.js";
+import { build, COMPILE_TIMEOUT } from "../host/wasm-machine/sources.js";
 import { Board } from "../support/processes/board.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
 import { freePort } from "../support/processes/ports.js";
@@ -30,20 +26,25 @@ it.skipIf(!existsSync(program)).each(SHAPES)("with $name", { timeout: COMPILE_TI
       let mix: u64 = 0;
       export function swipe(uid: u64): u64 { ${Array.from({ length }, (_, at) => line(at)).join("\n")} return uid; }`;
   const buildWith = (length: number) => build(textOf(length));
-  const needed = Number(/about (\d+) bytes of stack/.exec(`${await buildWith(300).catch(String)}`)?.[1]);
-  const most = 300 - Math.ceil((needed - MAX_STACK_BYTES) / 8);
+  const large = await buildWith(300);
+  const needed = Number(/about (\d+) bytes of stack.*StaticArray/.exec(large.warnings.join())?.[1]);
+  const most = 300 - Math.ceil((needed / 2 - MAX_STACK_BYTES) / 8);
   expect(most).toBeGreaterThan(190);
-  await expect(buildWith(most + 1)).rejects.toThrow(/bytes of stack.*StaticArray/);
+  const usual = await buildWith(most);
+  expect(usual.warnings).toEqual([]);
+  await expectToRun(usual.file);
+
+  // The request is no enum, and leaves the identity as earlier releases have built it.
+  expect(large.file).toMatchObject({ enums: [], sha256: identityOf(writeMachineFile(large.file)) });
+  await expectToRun(large.file);
+  const successor = await build(textOf(1), large.file);
+  expect(successor.warnings.join()).not.toContain("stack");
+  expect(Buffer.from(successor.file.bytes ?? []).includes(`stack ${needed}\0`)).toBe(true);
+});
+
+async function expectToRun(file: MachineFile): Promise<void> {
   const machine = join(temporaryDirectory(), "machine.wasm");
-  const { file } = await buildWith(most);
   writeFileSync(machine, file.bytes ?? "");
-
-  // Earlier releases have built larger ones, which still load and can be replaced.
-  const compiler = await Compiler.for(sourceFile(textOf(most + 1)));
-  const { module } = await buildFormat2(compiler, await readExports(compiler));
-  const released = wasmMachine(writeMachineFile({ ...file, module })).program.file;
-  expect((await build(textOf(1), released)).file.version).toBe(2);
-
   const port = await freePort();
   const options = { id: 1, cluster: 1n, port, flash: `${machine}.flash`, members: `1=127.0.0.1:${port}` };
   const engines = (["fast", "classic"] as const).filter((engine) => whyNoBoards(engine) === undefined);
@@ -52,4 +53,4 @@ it.skipIf(!existsSync(program)).each(SHAPES)("with $name", { timeout: COMPILE_TI
     await board.start();
     await until(board, "swipe 7", /^ok \d+ 7$/);
   }
-});
+}

@@ -12,6 +12,7 @@ import type { UdpTransport } from "../../transport/udp/udp.js";
 import { changedCalls, changedEnums } from "../../wasm-machine/changes.js";
 import { MachineFileError } from "../../wasm-machine/layout.js";
 import type { WasmProgram } from "../../wasm-machine/program.js";
+import { checkStack } from "../../wasm-machine/stack.js";
 import { loadMachine, wasmMachine } from "../../wasm-machine/wasm-machine.js";
 import type { BoardCalls } from "../board-calls.js";
 import { type BoardMachine, nameOf, switchEntry } from "../board-machine.js";
@@ -114,12 +115,10 @@ class DeployCall {
     }
     const problem = this.#checkFile() ?? this.#checkMigration();
     if (problem !== undefined) throw new DeploymentError("refused", `${problem}. The old machine runs on`);
-    const [ofState, ofCalls] = [
-      changedEnums(machine.running.file, file.enums),
-      changedCalls(machine.running.file.calls, file.calls),
-    ];
-    this.#warnings = [...ofState, ...ofCalls];
-    for (const message of ofState) onNotice({ kind: "machine", message });
+    const ofMachine = [...changedEnums(machine.running.file, file.enums), ...checkStack(file)];
+    const ofCalls = changedCalls(machine.running.file.calls, file.calls);
+    this.#warnings = [...ofMachine, ...ofCalls];
+    for (const message of ofMachine) onNotice({ kind: "machine", message });
     for (const warning of ofCalls)
       onNotice({ kind: "machine", message: `${warning}. C code that calls it has to be built and flashed again` });
     this.#report();

@@ -12,6 +12,7 @@ import {
   machineSchema,
 } from "../../server/replica/deployment-route.js";
 import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
+import { stackRequestOf } from "../../wasm-machine/stack.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "../admin/flags.js";
 import { askLine } from "../flags/ask-line.js";
@@ -98,8 +99,10 @@ async function build(source: string, { client, flags, project, warn }: BuildCont
   if (next.sha256 === running.sha256) tell(`${source} has not changed`);
   else if (pool !== undefined) tell(describeRoom(next, pool));
   for (const warning of [...warnings, ...checkRoom(next, ...(pool ? [pool] : likelyPools(running)))]) warn(warning);
-  if (!endangersState || flags.yes) return bytes;
-  const danger = "This version may lose or damage stored values";
+  const isFast = pool?.engine === "fast" || pool?.engine === "hybrid";
+  const endangersBoards = isFast && stackRequestOf(next) > stackRequestOf(running);
+  if (!(endangersState || endangersBoards) || flags.yes) return bytes;
+  const danger = `This version may ${endangersState ? "lose or damage stored values" : "stop boards with older firmware"}`;
   const answer = await askLine(`${danger}. Deploy it? [y/N] `, `${danger.toLowerCase()}, so confirm it with --yes`);
   if (!/^y(es)?$/i.test(answer.trim())) throw new UsageError("nothing was deployed");
   return bytes;
