@@ -57,6 +57,11 @@ export class Attempts {
   #timeouts = 0;
   /** Whether the last failure was that of a slow schema or `authorize`, so that a longer silence is expected. */
   #isCheckSlow = false;
+  /**
+   * Whether the next upload goes without probes and extra time. Probes take turns at a round-robin load balancer too,
+   * so they can steer every upload to the same hung member.
+   */
+  #skipsProbes = false;
   #used = 0;
   /** The member for the next attempt, if it must not follow the client's other calls. */
   #next: number | undefined;
@@ -103,6 +108,7 @@ export class Attempts {
     this.#failures = 0;
     this.#timeouts = 0;
     this.#isCheckSlow = false;
+    this.#skipsProbes = false;
     this.#nextSilence = 0;
     this.#lastMiss = undefined;
   }
@@ -159,15 +165,22 @@ export class Attempts {
     return Math.min(doubled, awaited, MAX_REQUEST_MS);
   }
 
+  #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
+    return monitorUpload(this.endpoints, member, silence, () => {
+      this.#skipsProbes = this.endpoints.urls.length === 1 && this.#hasOverdue(member);
+      onSilence();
+    });
+  }
+
   /** Sends a request to a member. */
   #open(member: number, request: AttemptRequest): Attempt {
     const { attemptTimeout, runtime } = this.endpoints;
-    const { body, maxSilence = () => attemptTimeout, onEvents, onReply, signal, timeout } = request;
+    const { maxSilence = () => attemptTimeout, onEvents, onReply, signal } = request;
     const begun = runtime.now();
     const checkTime = this.#isCheckSlow ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
     const silence = Math.max(attemptTimeout, checkTime, this.#nextSilence);
-    // Behind a load balancer, the probes may reach another member. So the call must keep time for a second attempt.
-    const uploadTime = Math.min(uploadTimeOf(body.length), Math.max(0, Math.ceil(BUSY_SHARE * timeout) - silence));
+    const uploadTime = this.#skipsProbes ? 0 : extraTimeOf(request, silence);
+    this.#skipsProbes = false;
     const limit = this.#limitOf(member, silence);
     const connection = new AbortController();
     let resolve: (reply: Reply) => void;
@@ -224,11 +237,16 @@ export class Attempts {
     const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
     const attempt: Attempt = { member, state: "waiting", isStarted: false, lostAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
-    const stopProbes = uploadTime > 0 ? monitorUpload(this.endpoints, member, silence, onSilence) : undefined;
+    const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
     const listener = { onProgress, onRetryAfter, onStart };
     void sendRequest(this.endpoints, member, request, limit, connection, listener).then(end);
     return attempt;
   }
+}
+
+/** An upload's extra ms. Behind a load balancer, probes may reach another member, so time is kept for a retry. */
+function extraTimeOf({ body, timeout }: AttemptRequest, silence: number): number {
+  return Math.min(uploadTimeOf(body.length), Math.max(0, Math.ceil(BUSY_SHARE * timeout) - silence));
 }

@@ -70,14 +70,15 @@ export class CommandSender {
         ),
       );
       const key = options?.key ?? null;
+      const timeout = options?.timeout ?? this.timeout;
       const pending: Pending = {
         sequence: ++this.#sequence,
         name,
         input,
         key,
-        timeout: options?.timeout ?? this.timeout,
+        timeout,
         admission,
-        search: new NameSearch(this.endpoints),
+        search: new NameSearch(this.endpoints, timeout),
         resolve,
         reject,
         openAttempts: 0,

@@ -18,10 +18,13 @@ export const DEFAULT_ATTEMPT_TIMEOUT = 3500;
 /** The fraction of a call's time limit for which its member may be silent. The rest is enough for another member. */
 export const BUSY_SHARE = 2 / 3;
 /**
- * The fewest "unknown name" responses in a row that end a search. A URL may be a load balancer that picks members at
+ * The "unknown name" responses in a row that end a search. A URL may be a load balancer that picks members at
  * random. If one of three knows the name, one search in 25,000 misses it.
  */
-const MIN_MISSES = 25;
+const MAX_MISSES = 25;
+/** A search that has used its share of the call's time limit ends after this many, so that the call gets its 404. */
+const MIN_MISSES = 5;
+const SEARCH_SHARE = 1 / 4;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
 /** A longer `Retry-After` is cut to this, which leaves a call further attempts within its default time limit. */
@@ -89,16 +92,30 @@ export function busyTimeoutOf({ attemptTimeout }: Endpoints, timeout: number): n
 /** Decides when a call's name is unknown: only if all members say so in a row, as some may run an older release. */
 export class NameSearch {
   #misses = 0;
+  #firstMissAt = 0;
 
-  constructor(private readonly endpoints: Endpoints) {}
+  /** @param timeout the call's time limit, in ms */
+  constructor(
+    private readonly endpoints: Endpoints,
+    private readonly timeout: number,
+  ) {}
 
   /**
    * Takes each response to a call: a failure, or undefined for a result.
    * @returns whether another member may know the name that this one lacks
    */
   continuesAfter(failure: Failure | undefined): boolean {
-    this.#misses = failure !== undefined && isUnknownName(failure) ? this.#misses + 1 : 0;
-    return this.#misses > 0 && this.#misses < Math.max(this.endpoints.urls.length, MIN_MISSES);
+    const { runtime, urls } = this.endpoints;
+    const minMisses = Math.max(urls.length, MIN_MISSES);
+    if (failure === undefined || !isUnknownName(failure)) {
+      // The search itself may exceed a rate limit, so it must not start over for that. nginx responds with 503.
+      const isThrottled = failure?.status === 429 || (failure?.status === 503 && failure.error === NOT_FROM_REPLICA);
+      if (!isThrottled || this.#misses < minMisses) this.#misses = 0;
+      return false;
+    }
+    if (this.#misses++ === 0) this.#firstMissAt = runtime.now();
+    const hasTime = runtime.now() - this.#firstMissAt < SEARCH_SHARE * this.timeout;
+    return this.#misses < minMisses || (hasTime && this.#misses < MAX_MISSES);
   }
 }
 

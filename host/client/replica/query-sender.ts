@@ -39,11 +39,12 @@ export class QuerySender {
 
   async query(name: string, body: Uint8Array, options: QueryOptions | undefined): Promise<unknown> {
     const { endpoints } = this;
-    const [call, attempts, search] = [new AbortController(), new Attempts(endpoints), new NameSearch(endpoints)];
+    const [call, attempts] = [new AbortController(), new Attempts(endpoints)];
     const { signal } = call;
     const end = (reason: Error | Reply) => call.abort(reason);
     const release = this.#admit(name, body, options, end, () => attempts.obstacle);
     const timeout = options?.timeout ?? this.timeout;
+    const search = new NameSearch(endpoints, timeout);
     const request = {
       path: queryPathOf(Path.QUERY, name, options?.consistency),
       body,
@@ -74,7 +75,8 @@ export class QuerySender {
   async *#watch(name: string, input: Uint8Array, options: WatchOptions | undefined, left: AbortSignal) {
     const hasEnded = () => this.signal.aborted || left.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
-    const watcher = new Watcher(name, input, options?.timeout ?? this.timeout, options, new NameSearch(this.endpoints));
+    const timeout = options?.timeout ?? this.timeout;
+    const watcher = new Watcher(name, input, timeout, options, new NameSearch(this.endpoints, timeout));
     const expire = (error: Error) => watcher.onError(error);
     const obstacle = () => watcher.stream?.attempts.obstacle ?? "";
     watcher.release = this.#admit(name, input, { timeout: options?.timeout }, expire, obstacle);

@@ -130,13 +130,13 @@ describe("a silent member", () => {
 
 describe.each(["commands", "queries"] as const)("a new name of %s", (kind) => {
   /** @param replyOf undefined for a member that is down */
-  async function call(replyOf: (member: string) => object | undefined, urls?: string[]) {
+  async function call(replyOf: (member: string) => object | undefined, urls?: string[], roundTrip = 0) {
     const answer = (request: ScriptedRequest) => {
       const reply = request.url.endsWith("sessions") ? { result: 1 } : replyOf(new URL(request.url).hostname);
       if (reply === undefined) request.fail(Object.assign(new Error("refused"), { code: "ECONNREFUSED" }));
       else request.reply((request.url.endsWith("commands") ? { result: [reply] } : reply) as never);
     };
-    const { client } = scriptedClient(answer, {}, urls);
+    const { client } = scriptedClient((request) => setTimeout(answer, roundTrip, request), {}, urls);
     const begun = Date.now();
     const outcome = outcomeOf(kind === "commands" ? client.commands.add() : client.queries.one());
     const timed = outcome.then((value) => ({ value, ms: Date.now() - begun }));
@@ -158,6 +158,17 @@ describe.each(["commands", "queries"] as const)("a new name of %s", (kind) => {
     const { ms, value } = await call(() => UNKNOWN_NAME);
     expect(value).toMatchObject({ name: "RequestError", status: 404 });
     expect(ms).toBeLessThan(500);
+  });
+
+  it.each([429, 503])("is refused although the search exceeds a proxy's rate limit (%d)", async (status) => {
+    let count = 0;
+    const { value } = await call(() => (++count % 10 === 0 ? { ...BUSY, status, error: "unexpected" } : UNKNOWN_NAME));
+    expect(value).toMatchObject({ name: "RequestError", status: 404 });
+  });
+
+  it("is refused within its time limit over a long round trip", async () => {
+    const { value } = await call(() => UNKNOWN_NAME, undefined, 1500);
+    expect(value).toMatchObject({ name: "RequestError", status: 404 });
   });
 
   it("is named in the error while a member is down", async () => {
@@ -190,6 +201,19 @@ describe("a command's error", () => {
     expect(String(error).includes("new key")).toBe(name === "KeyReusedError");
   });
 });
+
+it.each([2, 3, 4])(
+  "an upload leaves the hung one of %d members behind a round-robin load balancer",
+  async (members) => {
+    let turn = 0;
+    const answer = (request: ScriptedRequest) => {
+      if (turn++ % members !== 1) request.reply({ result: request.url.endsWith("sessions") ? 1 : [{ result: 7 }] });
+    };
+    const { client } = scriptedClient(answer, {}, ["http://balancer"]);
+    const [result] = await Promise.all([client.commands.add(new Uint8Array(200_000)), pass(30_000)]);
+    expect(result).toBe(7);
+  },
+);
 
 it("a cluster that needs 10 s for each commit gets that time", async () => {
   const { client } = scriptedClient((request) => {
