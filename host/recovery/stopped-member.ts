@@ -29,6 +29,8 @@ export interface StoppedMemberOptions extends StoppedNodeOptions {
   readonly cluster?: bigint | undefined;
   /** The time in ms since 1970, from which a server's new revision follows. Simulations set it to be repeatable. */
   readonly timeOfDay?: number;
+  /** Keeps a server's revisions and history. If the node has lagged, revisions and fencing tokens then repeat. */
+  readonly keepsRevisions?: boolean | undefined;
 }
 
 const OPTIONS = [
@@ -41,6 +43,7 @@ const OPTIONS = [
   "random",
   "cluster",
   "timeOfDay",
+  "keepsRevisions",
 ] satisfies (keyof StoppedMemberOptions)[];
 
 /**
@@ -75,18 +78,22 @@ export class StoppedMember {
     const state = await this.#node.read();
     if (store === undefined) return state;
     this.#replayed ??= await this.#node.replay((log, snapshot) => replayStore(log, snapshot, store));
-    return { ...state, store: this.#replayed.forecast };
+    const { forecast } = this.#replayed;
+    return {
+      ...state,
+      store: this.#options.keepsRevisions === true ? { ...forecast, raisesRevision: false } : forecast,
+    };
   }
 
   /**
    * Draws a new identity for the cluster, appends a configuration to the log in a new term, and makes both durable.
-   * A server gets a snapshot in place of its log, with a revision above all of the old cluster.
+   * A server gets a snapshot in place of its log, by default with a revision above all of the old cluster.
    * @param members must include this node as a voter that is not a witness, because only it has data
    * @throws {BadConfigurationError} for invalid members, before anything is written
    * @throws {StorageError} as `read` does, and if the disk fails; you may call it again
    */
   async write(members: readonly MemberInfo[]): Promise<WrittenConfiguration> {
-    const { cluster, id, random = Math.random, timeOfDay = Date.now() } = this.#options;
+    const { cluster, id, keepsRevisions, random = Math.random, timeOfDay = Date.now() } = this.#options;
     const own = checkRecoveredMembers(id, members);
     const record = await this.#record();
     await record.renew({ own, before: await this.read(), cluster, random });
@@ -97,7 +104,7 @@ export class StoppedMember {
     // The secret that signs tokens must not come from Math.random.
     const draw =
       random === Math.random ? randomBytes : (length: number) => Uint8Array.from({ length }, () => random() * 256);
-    return this.#node.writeImage(restoredImage(image, { timeOfDay, randomBytes: draw }).pieces);
+    return this.#node.writeImage(restoredImage(image, { keepsRevisions, timeOfDay, randomBytes: draw }).pieces);
   }
 
   async #record(): Promise<StoppedRecord> {

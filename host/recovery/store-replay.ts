@@ -23,7 +23,7 @@ export interface StoreForecast {
   readonly failing: readonly { readonly index: number; readonly request: string; readonly reason: string }[];
   /** Whether the cluster has asked for a login, and the recovered one will not. */
   readonly losesLogin: boolean;
-  /** Whether the revision jumps as in a restore. It does unless the store has no revisions, as among boards. */
+  /** Whether the revision jumps as in a restore. It does not with `keepsRevisions`, nor among boards. */
   readonly raisesRevision: boolean;
 }
 

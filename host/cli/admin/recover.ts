@@ -40,6 +40,7 @@ interface RecoverFlags {
   readonly id?: number;
   readonly cluster?: bigint;
   readonly copyTo?: string;
+  readonly keepRevisions?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
 }
@@ -59,6 +60,7 @@ export function recoverCommand(): Command {
       "where the copy of the directory goes (default: beside it, or else inside it)",
       directoryPath,
     )
+    .option("--keep-revisions", "keep a server's revisions and history: only if this node has every write")
     .option("--yes", "do it")
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
@@ -74,11 +76,11 @@ function recoveredMembers(text: string): RecoveredMember[] {
 }
 
 async function runRecover(flags: RecoverFlags): Promise<void> {
-  const { data: directory } = flags;
+  const { cluster, data: directory, keepRevisions: keepsRevisions } = flags;
   const record = await readRecord(directory, new NodeFileSystem());
   const own = ownId(flags, record);
   if (record.kind === "server") checkAddresses(flags);
-  const node = new StoppedMember({ directory, id: own, cluster: flags.cluster, acceptsLoss: true });
+  const node = new StoppedMember({ directory, id: own, cluster, keepsRevisions, acceptsLoss: true });
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);

@@ -133,6 +133,19 @@ test("a node that lagged continues above all revisions of the old cluster, whose
   expect(await (await fetch(`${server.url}/v1/keys`)).json()).toMatchObject({ keys });
 });
 
+test("--keep-revisions keeps the history, and continues with the next revision", async () => {
+  const data = temporaryDirectory();
+  const first = await serve(data);
+  const revision = await first.write("a");
+  await first.write("a");
+  await first.server.stop();
+  const { stderr } = await writtenBy([...recovery(data), "--keep-revisions", "--yes"], 0);
+  expect(stderr).not.toContain("list again");
+  const { call, write } = await serve(data);
+  expect(await call("kv/range", { key: btoa("a"), revision })).toBe(revision + 1);
+  expect(await write("b")).toBe(revision + 2);
+});
+
 test("a recovery can be repeated after a power failure at any of its calls", async () => {
   const data = temporaryDirectory();
   const { server, write } = await serve(data);
