@@ -272,7 +272,7 @@ export class Roster<Program> {
     const isLearner = () => node.isLeader && (node.roles(member) & MemberRole.LEARNER) !== 0;
     if (storage === undefined || storage <= UNNAMED_STORAGE) return;
     if (!provesLoss(record.facts.storages[member], storage, true) || !isLearner()) return;
-    await node.read("index");
+    await node.catchUp();
     if (node.status.changePending) throw new Error("a change of the members is pending");
     if (isLearner()) await this.#merge({ [member]: -storage }, member);
   }

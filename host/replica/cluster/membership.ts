@@ -223,7 +223,8 @@ export class MemberChanges {
     }
     try {
       // An entry of this term must be committed, so that the members and the version are those of the cluster.
-      await node.read("index");
+      // The leader's state may differ: its repair may be waiting for this very change.
+      await node.catchUp();
       return node.isLeader && !node.status.changePending ? await change() : {};
     } catch (error) {
       const isFinal =
@@ -266,7 +267,7 @@ export class MemberChanges {
     }
     if (!this.states.prepareJoin()) return { isDone: true };
     // The promotion may take as long as the snapshot does. Only a rejection comes at once.
-    await Promise.race([node.addMember({ id, address }, { promote: !isReplacing }), node.read("index")]);
+    await Promise.race([node.addMember({ id, address }, { promote: !isReplacing }), node.catchUp()]);
     return {};
   }
 

@@ -29,7 +29,11 @@ class Cluster extends Deployment {
     }) as Machine;
   }
 
-  async run(id: number, release = this.releases.get(id) ?? 22, more: { contact?: number } = {}): Promise<void> {
+  async run(
+    id: number,
+    release = this.releases.get(id) ?? 22,
+    more: { contact?: number; replaces?: number } = {},
+  ): Promise<void> {
     this.releases.set(id, release);
     const platform = { runtime: `Node ${release}`, processor: "x64" };
     await this.start(this.programOf(id), id, { runtime: { ...this.runtime, platform }, ...more });
@@ -367,4 +371,20 @@ describe("a resync that meets another change", () => {
     renew.mockRestore();
     await cluster.expectMended("22");
   });
+});
+
+it("an outvoted leader lets a new member replace the lost source of a resync", async () => {
+  const cluster = await split([22, 22, 24]);
+  cluster.drops = (from, _, bytes) => from === 1 && Buffer.from(bytes).includes("sessions");
+  // Member 2 misses an entry and the comparison. So it loses the election, and waits for a copy too.
+  await cluster.isolate(2);
+  await cluster.command(1, "add", "a");
+  await cluster.resync(1);
+  await cluster.crash(1);
+  cluster.isolated.clear();
+  await cluster.sleep(3000);
+  expect(cluster.member(3).node).toMatchObject({ isLeader: true, isCorrupt: true });
+  await cluster.run(4, 26, { contact: 3, replaces: 1 });
+  await cluster.expectMended("22,a");
+  expect(cluster.told).toContain("member 2 keeps its state");
 });
