@@ -106,7 +106,8 @@ export class NodeFileSystem implements FileSystem {
   private locate(name: string): string {
     if (path.isAbsolute(name)) return name;
     this.base ??= process.cwd();
-    return path.resolve(this.base, name);
+    // Except on Windows, "link/.." is the parent of the link's target, so it must not be normalized away.
+    return name.includes("/..") && !isWindows() ? `${this.base}/${name}` : path.resolve(this.base, name);
   }
 }
 

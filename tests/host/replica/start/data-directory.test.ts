@@ -1,6 +1,6 @@
 /** A replica's data directory, while the process and its surroundings change. */
 
-import { readdirSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startReplica } from "../../../../host/index.js";
@@ -20,6 +20,15 @@ it("a relative path outlasts a change of the working directory", async () => {
   expect(await replica.commands.add("a")).toBe(1);
   await replica.stop();
   expect([fileSystem.list("."), readdirSync(other)]).toEqual([["data"], []]);
+});
+
+it.skipIf(process.platform === "win32")("a relative path follows a symbolic link before it goes up", () => {
+  const [before, home] = [process.cwd(), temporaryDirectory()];
+  onTestFinished(() => process.chdir(before));
+  process.chdir(home);
+  mkdirSync("releases/1", { recursive: true });
+  symlinkSync("releases/1", "current");
+  expect(new NodeFileSystem().list("current/..")).toEqual(["1"]);
 });
 
 it("inherited options count beside a data directory", async () => {
