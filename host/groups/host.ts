@@ -346,7 +346,7 @@ export class GroupHost<Result> {
     await this.#stopNode(group);
     wal.expectWritable();
     // The log goes last, so that it still lists a group whose removal a crash has interrupted.
-    if (store !== undefined) await this.#stores.empty(group, store);
+    await this.#stores.empty(group, store);
     await wal.storage(group).repair?.setOutlier(false);
     wal.remove(group);
     this.#stores.forget(group);
@@ -398,7 +398,7 @@ export class GroupHost<Result> {
       this.#release(group, placed);
       throw withGroupHint(error);
     }
-    if (snapshots !== undefined) this.#stores.assign(group, snapshots);
+    this.#stores.assign(group, snapshots);
     this.#states.move(group, "starting", "running");
     void node.stopped.then(() => this.#states.move(group, "running", "failed"));
     if (!node.health.isDamaged) return;

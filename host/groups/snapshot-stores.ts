@@ -1,9 +1,10 @@
 /**
  * Which snapshots belong to which group. A snapshot does not name its group, so a store counts as a group's once that
- * group has started on it. A new group starts only on an empty store.
+ * group has started on it. A new group may start from snapshots, unless they seem to be another group's, or a removal
+ * has left them. A removal that does not know the store notes that in an empty file beside the log.
  */
 
-import { resolve } from "node:path";
+import { warn } from "../base/warning.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { StorageError } from "../traits/storage.js";
@@ -11,7 +12,8 @@ import type { GroupStates } from "./states.js";
 import type { GroupWal } from "./wal/wal.js";
 
 export class SnapshotStores {
-  readonly #stores = new Map<number, SnapshotStore>();
+  /** The groups that have started, including those without a store. */
+  readonly #stores = new Map<number, SnapshotStore | undefined>();
   /** The inverse of `#stores`, by {@link identityOf}. */
   readonly #owners = new Map<unknown, number>();
 
@@ -25,7 +27,11 @@ export class SnapshotStores {
   }
 
   /** Records that a group has started on a store. A closed group that had left the store empty loses it. */
-  assign(group: number, store: SnapshotStore): void {
+  assign(group: number, store: SnapshotStore | undefined): void {
+    if (store === undefined) {
+      this.#stores.set(group, this.of(group));
+      return;
+    }
     this.forget(this.#ownerOf(store) ?? group);
     this.forget(group);
     this.#stores.set(group, store);
@@ -47,7 +53,7 @@ export class SnapshotStores {
     );
   }
 
-  /** The store as a group's node gets it. Unless its snapshots can be that group's, it opens only if it has none. */
+  /** The store as a group's node gets it. Unless the group's log goes with it, it is checked when it first opens. */
   guard(group: number, store: SnapshotStore): SnapshotStore {
     const { states, wal } = this;
     const owner = this.#ownerOf(store) ?? group;
@@ -57,31 +63,29 @@ export class SnapshotStores {
     return overriding(store, {
       open: async () => {
         const stored = await store.open();
-        isChecked ||= stored.length === 0;
-        if (isChecked) return stored;
-        this.expectOwn(group, store);
-        throw new StorageError(
-          `group ${group} is new on this host, but ${store.place} has snapshots. If they are another group's, give ` +
-            `this one a store of its own. If a removed group left them, call remove(${group}, { snapshots })`,
-        );
+        if (!isChecked && stored.length > 0) this.#checkInitial(group, store, stored);
+        isChecked = true;
+        return stored;
       },
       begin: (position) => {
         const writer = store.begin(position);
         if (wal.storage(group).durable > 0) return writer;
-        // A leader's snapshot must not reach the disk before the group's first record, or a restart would refuse it.
+        // A leader's snapshot must not reach the disk before the group's first record, or a restart might refuse it.
         return overriding(writer, { commit: () => wal.flush().then(() => writer.commit()) });
       },
     });
   }
 
   /** Deletes a group's snapshots. The newest goes last, so that the group can run if a crash comes before that. */
-  async empty(group: number, store: SnapshotStore): Promise<void> {
+  async empty(group: number, store: SnapshotStore | undefined): Promise<void> {
+    if (store === undefined) {
+      if (!this.#stores.has(group) && this.#hasLog(group)) await this.#setLeftovers(group, true);
+      return;
+    }
     store.reserve?.();
     try {
       const stored = await store.open();
-      const isUnknown = (one: number) => this.states.of(one) === "closed" && !this.#stores.has(one);
-      const suspects = this.#mayOwn(group, store, stored) ? [] : this.wal.groups.filter(isUnknown);
-      const other = suspects.find((one) => this.#continues(one, stored));
+      const [other] = this.#mayOwn(group, store, stored) ? [] : this.#possibleOwners(stored);
       if (other !== undefined) {
         throw new StorageError(
           `the snapshots in ${store.place} do not fit group ${group}, and may be those of group ${other}. Add that ` +
@@ -92,12 +96,48 @@ export class SnapshotStores {
     } finally {
       await store.close();
     }
+    if (this.#hasLeftovers(group)) await this.#setLeftovers(group, false);
+  }
+
+  /** Refuses the snapshots that a new group finds in its store, or warns that it starts from them. */
+  #checkInitial(group: number, store: SnapshotStore, stored: readonly number[]): void {
+    this.expectOwn(group, store);
+    const found = `group ${group} is new on this host, but ${store.place} has snapshots`;
+    const hint = `If a removed group left them, call remove(${group}, { snapshots })`;
+    if (this.#hasLeftovers(group)) throw new StorageError(`${found}. ${hint}`);
+    const [other] = this.#possibleOwners(stored);
+    if (other !== undefined) {
+      throw new StorageError(
+        `${found}, which may be those of group ${other}. Add that group first, and give each a store of its own`,
+      );
+    }
+    warn("snapshots-without-log", `${found}, and the group starts from them. ${hint}`);
+  }
+
+  /** The groups that are not added yet, and whose logs could continue one of these snapshots. */
+  #possibleOwners(stored: readonly number[]): number[] {
+    const isUnknown = (group: number) => this.states.of(group) === "closed" && !this.#stores.has(group);
+    return this.wal.groups.filter((group) => isUnknown(group) && this.#continues(group, stored));
+  }
+
+  /** Whether a removal of this group may have left snapshots. */
+  #hasLeftovers(group: number): boolean {
+    return this.wal.fileSystem.list(this.wal.expectWritable().directory).includes(leftoversName(group));
+  }
+
+  async #setLeftovers(group: number, hasLeftovers: boolean): Promise<void> {
+    const { fileSystem } = this.wal;
+    const { directory } = this.wal.expectWritable();
+    const file = `${directory}/${leftoversName(group)}`;
+    if (!hasLeftovers) await fileSystem.remove(file);
+    else if (!this.#hasLeftovers(group)) fileSystem.open(file, "create").close();
+    await fileSystem.syncFolder(directory);
   }
 
   #mayOwn(group: number, store: SnapshotStore, stored: readonly number[]): boolean {
     if (this.#ownerOf(store) === group) return true;
     if (this.of(group) instanceof DiskSnapshotStore) return false;
-    return this.wal.expectWritable().isDamaged(group) || this.#continues(group, stored);
+    return this.wal.expectWritable().isDamaged(group) || this.#continues(group, stored) || this.#hasLeftovers(group);
   }
 
   /** Whether a group's log could continue one of these snapshots. */
@@ -116,9 +156,13 @@ export class SnapshotStores {
   }
 }
 
+function leftoversName(group: number): string {
+  return `leftovers-${group}`;
+}
+
 /** Equal for two stores with the same snapshots. */
 function identityOf(store: SnapshotStore | undefined): unknown {
-  return store instanceof DiskSnapshotStore ? resolve(store.place) : store;
+  return store instanceof DiskSnapshotStore ? store.identity : store;
 }
 
 /** A view of an object, with some methods replaced. */

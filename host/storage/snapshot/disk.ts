@@ -30,6 +30,17 @@ export interface DiskSnapshotStoreOptions extends DirectoryOption {
 /** Directories that nodes of this process have reserved. */
 const reserved = new Map<string, DiskSnapshotStore>();
 
+const fileSystemIds = new WeakMap<FileSystem, number>();
+let lastFileSystemId = 0;
+
+/** Tells file systems apart, since each may have a directory of the same name. This machine's is 0. */
+function idOf(fileSystem: FileSystem): number {
+  if (fileSystem instanceof NodeFileSystem) return 0;
+  const id = fileSystemIds.get(fileSystem) ?? ++lastFileSystemId;
+  fileSystemIds.set(fileSystem, id);
+  return id;
+}
+
 /**
  * Snapshots in a directory, one file each.
  * @example
@@ -37,6 +48,11 @@ const reserved = new Map<string, DiskSnapshotStore>();
  */
 export class DiskSnapshotStore implements SnapshotStore {
   readonly place: string;
+  /**
+   * Equal for two stores in one directory of one file system.
+   * @internal
+   */
+  readonly identity: string;
   private readonly directory: string;
   /** The directory's full path, if it is on the disk of this machine. */
   private readonly path: string | undefined;
@@ -54,6 +70,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.place = this.directory;
     this.path = options.fileSystem === undefined ? resolve(this.directory) : undefined;
     const inner = options.fileSystem ?? new NodeFileSystem();
+    this.identity = `${idOf(inner)}:${resolve(this.directory)}`;
     this.fs = new CheckedFileSystem(inner);
     this.prefetcher = new Prefetcher(inner);
   }

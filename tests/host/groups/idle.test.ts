@@ -91,7 +91,9 @@ test("a new node that gets a snapshot first starts again after a power failure",
   await cluster.idle(100);
   await cluster.crash(3);
   await cluster.start(3);
+  const warn = vi.spyOn(process, "emitWarning");
   await add(3, 3);
+  expect(warn).not.toHaveBeenCalled();
   await cluster.soon(() => cluster.applied(3).every((commands) => commands.length === 100));
   expect(cluster.member(3).machines.get(3)?.restored).toBe(1);
 });

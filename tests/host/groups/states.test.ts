@@ -1,9 +1,11 @@
 /** The life of a group on one host: each call in each state, interrupted removals, and whose snapshots a store has. */
 
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { succeeds } from "../../../host/base/runtime.js";
 import type { GroupState } from "../../../host/groups/states.js";
+import { DiskSnapshotStore } from "../../../host/index.js";
 import { text } from "../../support/memory-cluster.js";
+import { FaultyDisk } from "../storage/faulty-disk.js";
 import { GroupCluster, MEMBERS, snapshotsOf } from "./group-hosts.js";
 
 const members = MEMBERS.slice(0, 1);
@@ -23,10 +25,10 @@ async function commands(): Promise<string[] | undefined> {
   return cluster.applied(1)[0];
 }
 
-async function fill(): Promise<void> {
-  const node = await add();
+async function fill(group = 1): Promise<void> {
+  const node = await add(group);
   for (const command of ["a", "b"]) {
-    await cluster.write(1, 1, command);
+    await cluster.write(1, group, command);
     await node.snapshot();
   }
 }
@@ -104,7 +106,7 @@ test("a second removal finishes one that a power failure has interrupted at any 
     if (snapshotFiles().length > 0) expect([wal.groups, await commands()]).toEqual([[1], ["a", "b"]]);
     await CALLS.remove();
     expect(await commands()).toEqual([]);
-    await CALLS.close().then(fill);
+    await CALLS.close().then(() => fill());
   }
 });
 
@@ -117,9 +119,42 @@ test("a removal that cancels a start deletes the snapshots", async () => {
 test("a new group refuses the snapshots that a removal has left, and its hint leads out", async () => {
   await restart();
   await host().remove(1);
+  await cluster.crash(1);
+  await cluster.start(1);
   await expect(add()).rejects.toThrow("call remove(1, { snapshots })");
   await CALLS.remove();
   expect(await commands()).toEqual([]);
+});
+
+test("a group starts from a saved snapshot after a complete removal, with a warning", async () => {
+  const { snapshots } = store();
+  const [newest = 0] = await snapshots.open();
+  const saved = await snapshots.load(newest);
+  await restart();
+  await host().remove(1);
+  await CALLS.remove();
+  const writer = store().snapshots.begin(saved);
+  await writer.write(saved.image);
+  await writer.commit();
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValueOnce();
+  expect(await commands()).toEqual(["a", "b"]);
+  expect(warn.mock.lastCall?.[1]).toMatchObject({ code: "snapshots-without-log" });
+});
+
+test("the snapshots that a removal has left can be deleted before a similar group is added", async () => {
+  await fill(2);
+  await restart();
+  await host().remove(1);
+  await CALLS.remove();
+  expect(await store(1).snapshots.open()).toEqual([]);
+  expect(await store(2).snapshots.open()).toHaveLength(2);
+});
+
+test("directories of one name on two file systems are two stores", async () => {
+  await add(2, {
+    snapshots: new DiskSnapshotStore({ directory: "/snapshots/1", fileSystem: new FaultyDisk().mount() }),
+  });
+  expect(host().groups).toEqual([1, 2]);
 });
 
 test.each(["running", "closed", "not added since a restart"] as const)(
