@@ -54,6 +54,25 @@ it.runIf(hasNamespaces).each([
   expect(await run(directory, "unshare", [...UNSHARE, "sh", "-ec", script, process.execPath, sizes.user])).toBe("done");
 });
 
+it.runIf(hasNamespaces)("a replica whose temporary files lack room restarts with a larger SQLITE_TMPDIR", async () => {
+  const directory = projectWithPrograms(PACKAGES);
+  const source = `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const commands = { exec: (db, sql) => db.prepare(sql).run().changes };
+    const machine = defineDurableMachine({ name: "small", ...sqliteStore((file) => new Database(file)), commands });
+    const replica = await startReplica(machine, { data: "data" });
+    await replica.commands.exec(process.argv[2]);
+    console.log("rows: " + await replica.commands.exec("UPDATE t SET body = randomblob(8000000)").catch(String));
+    await replica.stop();`;
+  writeFileSync(join(directory, "main.mjs"), source);
+  const script = `mkdir small large; mount -t tmpfs -o size=1m tmpfs small
+    SQLITE_TMPDIR=small "$0" main.mjs "CREATE TABLE t AS SELECT zeroblob(8000000) AS body" 2>&1 ||
+    SQLITE_TMPDIR=large "$0" main.mjs "INSERT INTO t VALUES (1)"`;
+  const output = await run(directory, "unshare", [...UNSHARE, "sh", "-ec", script, process.execPath]);
+  expect(output).toMatch(/database or disk is full.*rows: 2$/s);
+});
+
 it("the manual's steps erase a person from all files of all members", async () => {
   const directory = projectWithPrograms(PACKAGES);
   const steps = `

@@ -1,21 +1,23 @@
 /** "Undo a command" and "Restore a backup" of operating-replicas.md, with three processes. */
 
 import { expect, test } from "vitest";
+import { eventually } from "../../support/processes/harness.js";
+import { startTraffic } from "../../support/traffic.js";
 import { BUNDLE, block, Hosts, IDS } from "./hosts.js";
 import { Reader } from "./reader.js";
 
 type Bank = {
-  commands: Record<"deposit" | "wipe", (state: unknown) => number>;
-  queries: { balance(state: unknown): number };
+  commands: { deposit(state: unknown, line: string): number; wipe(state: unknown): number };
+  queries: { lines(state: unknown): string[] };
 };
 
 const MACHINE = `
   import { defineMachine } from "metalraft";
   export const bank = defineMachine({
     name: "bank",
-    initial: () => ({ balance: 0 }),
-    commands: { deposit: (state) => ++state.balance, wipe: (state) => (state.balance = 0) },
-    queries: { balance: (state) => state.balance },
+    initial: () => [],
+    commands: { deposit: (lines, line) => lines.push(line), wipe: (lines) => (lines.length = 0) },
+    queries: { lines: (lines) => lines },
   });`;
 
 test("operating-replicas.md: a command is undone from a member that was killed under load", async () => {
@@ -25,10 +27,11 @@ test("operating-replicas.md: a command is undone from a member that was killed u
   await reader.type(BUNDLE);
   await hosts.install();
   const client = await hosts.connect<Bank>(...IDS);
-  const deposit = () => Promise.all(IDS.map(() => client.commands.deposit()));
-  await deposit();
+  const traffic = startTraffic((line) => client.commands.deposit(line, { key: line }), 50);
+  await eventually("a deposit", () => traffic.acknowledged[0]);
   await (await hosts.connect<Bank>(1)).commands.wipe();
-  await Promise.all([deposit(), hosts.type(1, "systemctl kill --signal=SIGKILL app")]);
+  await hosts.type(1, "systemctl kill --signal=SIGKILL app");
+  await client.commands.deposit("after the kill");
 
   const [list = "", save = ""] = block("--until 41")
     .replaceAll("/var/lib/app", "$(sed -n s/^DATA=//p env-1)")
@@ -38,5 +41,12 @@ test("operating-replicas.md: a command is undone from a member that was killed u
   const settings = "sed -i 's/^DATA=.*/&-restored/' /etc/app/env\necho RESTORE=before.backup >> /etc/app/env";
   for (const id of IDS) await hosts.type(id, `systemctl kill --signal=SIGKILL app\n${settings}`);
   await Promise.all(IDS.map((id) => hosts.restart(id)));
-  for (const id of IDS) expect(await (await hosts.connect<Bank>(id)).queries.balance()).toBe(3);
+  expect(await client.queries.lines()).not.toContain("after the kill");
+
+  // Member 1 lacks the commands that the others have acknowledged since it was killed.
+  const later = `metalraft inspect $(sed -n 's/^DATA=\\(.*\\)-restored/\\1/p' env-3) --from ${index + 1} --json`;
+  for (const { input, key, name, skipped } of JSON.parse(await reader.type(later)).commands)
+    if (name === "deposit" && !skipped) await client.commands.deposit(input, { key });
+  await traffic.finish(() => IDS.map(async (id) => (await hosts.connect<Bank>(id)).queries.lines()));
+  expect(await client.queries.lines()).toContain("after the kill");
 });

@@ -6,31 +6,39 @@ import { type ReplicaNotice, type ReplicaOptions, startReplica } from "../../../
 import { serveReplica } from "../../../host/server/index.js";
 import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
+import { startTraffic } from "../../support/traffic.js";
 import { journal } from "../replica/machines.js";
 
 it("a founder is warned until it has join, and the commands of its second cluster can be saved", async () => {
   const directory = temporaryDirectory();
   const freeAddress = async () => `127.0.0.1:${await freePort()}`;
-  const [one, two, listen] = [await freeAddress(), await freeAddress(), await freeAddress()];
+  const [one, two, three, listen] = [
+    await freeAddress(),
+    await freeAddress(),
+    await freeAddress(),
+    await freeAddress(),
+  ];
   const notices: ReplicaNotice[] = [];
   const noticed = (wanted: string) => notices.filter(({ kind }) => kind === wanted).map(({ message }) => message);
   const start = async (id: number, data: string, more: ReplicaOptions = {}) => {
-    const own = { id, address: id === 1 ? one : two, data: join(directory, data) };
+    const own = { id, address: [one, two, three][id - 1], data: join(directory, data) };
     const replica = await startReplica(journal, { ...own, onNotice: (notice) => notices.push(notice), ...more });
     onTestFinished(() => replica.stop());
     return replica;
   };
   const founder = await start(1, "1");
   expect(noticed("join-missing")).toEqual([]);
-  await (await start(2, "2", { join: one })).stop();
-  await founder.stop();
+  const joined = [await start(2, "2", { join: one }), await start(3, "3", { join: one })];
+  for (const replica of [...joined, founder]) await replica.stop();
   await (await start(1, "1")).stop();
   expect(noticed("join-missing")).toEqual(Array(2).fill(expect.stringContaining(`join: "${two}"`)));
   await expect(start(1, "empty", { join: two, timeout: 100 })).rejects.toThrow("cannot join");
 
   const stray = await start(1, "stray");
   await stray.commands.add("stray");
-  const peer = await start(2, "2", { join: one });
+  const [peer, third] = await Promise.all([start(2, "2", { join: one }), start(3, "3", { join: one })]);
+  const traffic = startTraffic((line, number) => (number % 2 ? stray : peer).commands.add(line));
+  await eventually("some calls", () => traffic.acknowledged[2]);
   const command = await eventually("a refusal", () => /"metalraft (.*?)"/.exec(noticed("refused").join())?.[1]);
   const identities = new Set<string | undefined>();
   for (const replica of [stray, peer]) {
@@ -43,9 +51,12 @@ it("a founder is warned until it has join, and the commands of its second cluste
   await stray.node.stop();
   await stray.stop();
   const { stdout } = await runCli(command.replace("DIRECTORY", "stray").split(" "), { cwd: directory });
-  expect(JSON.parse(stdout).commands).toMatchObject([{ name: "add", input: "stray" }]);
+  const { commands } = JSON.parse(stdout);
+  expect(commands[0]).toMatchObject({ name: "add", input: "stray" });
+  for (const { input, key, skipped } of commands) if (!skipped) await peer.commands.add(input, { key });
 
   await expect(start(1, "empty", { join: two })).rejects.toThrow("its data is gone");
-  expect(await (await start(1, "1", { join: two })).commands.add("stray")).toBe(1);
+  const returned = await start(1, "1", { join: two });
+  await traffic.finish(() => [returned, peer, third].map(({ queries }) => queries.lines()));
   expect(noticed("join-missing")).toHaveLength(2);
 });

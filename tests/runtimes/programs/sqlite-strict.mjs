@@ -152,10 +152,16 @@ test("Kysely's table of migrations differs, until it is listed in except", { ski
       version,
       strict,
       initial: migrate,
+      queries: { titles: (db) => db.prepare("SELECT title FROM lots").pluck().all() },
       ...(version > 1 && { migrate, previous: versionOf(1, strict) }),
     });
   };
   const start = await startCluster(versionOf(1, true));
+  const acknowledged = [];
+  const add = ({ commands }, title) =>
+    commands.exec(`INSERT INTO lots (title) VALUES ('${title}')`).then(() => acknowledged.push(title));
+  let calls = 0;
+  const load = setInterval(() => add([...running.values()][++calls % 3], `lot ${calls}`).catch(() => {}), 10).unref();
   await compareAll();
   await until(() => /corrupt: .*strict\.except/.test(told()));
   for (const version of [1, 2]) {
@@ -164,6 +170,10 @@ test("Kysely's table of migrations differs, until it is listed in except", { ski
     await compareAll();
     await until(() => [...running.values()].every(({ isReady, node }) => isReady && !node.health.corruption));
   }
+  clearInterval(load);
+  const expected = [...acknowledged];
+  for (const titles of await Promise.all([...running.values()].map(({ queries }) => queries.titles())))
+    assert.ok(expected.length > 0 && expected.every((title) => titles.includes(title)));
 });
 
 test("an incomplete migration fails under strict, except in the tables that it excepts", async () => {

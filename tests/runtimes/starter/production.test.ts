@@ -9,6 +9,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { block, deployFile, environmentOf, IDS, settingsOf } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
 import { MAIN } from "../../support/processes/harness.js";
+import { startTraffic } from "../../support/traffic.js";
 import { startService } from "../service.js";
 import { startProxy } from "./nginx.js";
 import { Terminal, TIMEOUT } from "./terminal.js";
@@ -44,15 +45,20 @@ async function startWebhook(port: number): Promise<Set<string>> {
   return keys;
 }
 
-/** Messages 1 and 2 are waiting for a webhook. */
+/** Messages 1 and 2 are waiting for a webhook, and further bookings add more. */
 async function administerMessages(reader: Reader): Promise<void> {
   const [list = "", retry = "", drop = ""] = block("waitingMessages").split("\n");
   const call = async (line: string) => JSON.parse(await reader.type(line)).result;
   const failed = (id: number) => ({ id, error: expect.stringContaining("WEBHOOK") });
   await expect.poll(() => call(list), { timeout: TIMEOUT }).toMatchObject([failed(1), failed(2)]);
-  await expect.poll(() => call(retry), { timeout: TIMEOUT }).toBe(2);
+  const api = "curl --fail 10.0.0.1:3000/api/v1";
+  const traffic = startTraffic((name) => call(`${api}/commands/book -d '${JSON.stringify({ name, seats: 1 })}'`), 50);
+  await vi.waitUntil(() => traffic.acknowledged[0], TIMEOUT);
+  await expect.poll(() => call(retry), { timeout: TIMEOUT }).toBeGreaterThanOrEqual(2);
   expect([await call(drop), await call(drop)]).toEqual([true, false]);
-  expect(await call(list)).toMatchObject([{ id: 1 }]);
+  expect((await call(list)).slice(0, 2)).toMatchObject([{ id: 1 }, { id: 3 }]);
+  const names = async () => (await call(list)).map((message: { text: string }) => message.text.split(" has ")[0]);
+  await traffic.finish(() => [names()]);
 }
 
 /** Runs the timer's command before and after the member stops. The earlier backups are from a clock that was ahead. */

@@ -17,6 +17,7 @@ import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { startTraffic } from "../../../support/traffic.js";
 import type { Store } from "../copying/copies.js";
 import { shop } from "../faulty-code/shop.js";
 import { ledgers } from "../machines.js";
@@ -29,7 +30,11 @@ const digest = ({ file }: Store) => file.lines;
 /** A machine in memory, whose commands read a setting. Only `tell` shows it in its result. */
 function notes(setting: string, bundle = "a"): Machine {
   const note = ({ lines }: Notes) => void lines.push(setting);
-  const commands = { note, tell: (state: Notes) => note(state) ?? setting };
+  const commands = {
+    add: ({ lines }: Notes, line: string) => lines.push(line),
+    note,
+    tell: (state: Notes) => note(state) ?? setting,
+  };
   const queries = { lines: ({ lines }: Notes) => lines.join() };
   return {
     ...defineMachine({ name: "notes", initial: (): Notes => ({ lines: [] }), commands, queries }),
@@ -181,6 +186,7 @@ it("a copy that nobody has ordered keeps the old SQLite file, also if it brings 
 it("a hot fix is activated once a dead member is removed, and a new member joins with it", async () => {
   const cluster = new Cluster(3);
   await cluster.startAll(notes("faulty"));
+  const traffic = startTraffic((line, number) => cluster.member(1 + (number % 2)).commands["add"]?.(line));
   await cluster.crash(3);
   for (const id of [1, 2]) await cluster.roll(notes("fixed", "b"), id).then(() => cluster.command(id, "note"));
   expect(cluster.told).toContain("waits for member 3");
@@ -188,7 +194,10 @@ it("a hot fix is activated once a dead member is removed, and a new member joins
   await cluster.expectActive();
   await cluster.start(notes("fixed", "b"), 4, { contact: 1 });
   await cluster.command(4, "note");
-  expect(await cluster.queryAll("lines")).toEqual(Array(3).fill("faulty,faulty,fixed"));
+  const linesOf = async (id: number) => `${await cluster.member(id).queries["lines"]?.()}`.split(",");
+  await cluster.settle(traffic.finish(() => [1, 2, 4].map(linesOf)));
+  for (const lines of await cluster.queryAll("lines"))
+    expect(`${lines}`.match(/faulty|fixed/g)).toEqual(["faulty", "faulty", "fixed"]);
 });
 
 describe("a migration that fails on the data", () => {

@@ -6,6 +6,7 @@ import type { Capacity } from "../../../../host/core/plan.js";
 import { type Machine, MemorySnapshotStore, MemoryStorage, type Replica } from "../../../../host/index.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import { encodeAppend } from "../../../../sim/base/messages.js";
+import { startTraffic } from "../../../support/traffic.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
@@ -135,6 +136,18 @@ describe("the member that is ahead", () => {
     await restoration.add(20, "new");
     await restoration.expectConflict();
     await restoration.expectConflict();
+  });
+
+  it("is replaced under a new id, while the others serve calls", async () => {
+    const restoration = new Restoration("durable");
+    const { cluster, machine } = restoration;
+    await restoration.restore();
+    const traffic = startTraffic((line, number) => restoration.member(1 + (number % 2)).commands.add(line));
+    await restoration.expectConflict();
+    const successor = await cluster.start(machine, 4, { cluster: CLUSTER, contact: 1, replaces: 3 });
+    await cluster.until(() => successor.isReady);
+    expect(successor.members.map(({ id }) => id)).toEqual([1, 2, 4]);
+    await cluster.settle(traffic.finish(() => [1, 2, 4].map((id) => restoration.member(id).queries.lines())));
   });
 
   it("answers no query while a snapshot's chunks are lost, and only heartbeats arrive that fit every log", async () => {

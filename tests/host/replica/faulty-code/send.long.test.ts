@@ -16,16 +16,18 @@ const MAIN = `
   import { setTimeout } from "node:timers/promises";
   import { startReplica } from "metalraft/replica";
   import machine from "./machine.mjs";
-  const { fault, post, ...options } = JSON.parse(process.argv[2]);
+  const { fault, post, isBusy, ...options } = JSON.parse(process.argv[2]);
   const replica = await startReplica(machine, { ...options, bundle: "bundle", stallTimeout: 100, timeout: Infinity });
   async function send({ id }) {
     await setTimeout(10);
     if (fault === "blocks") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     for (const kept = []; fault === "fills the heap"; await setTimeout(20)) kept.push(Array(100_000).fill(0));
-    console.log("sent", id);
+    console.log("sent " + id + ".");
   }
   replica.outbox({ pending: "unsent", send, done: "sent", failed: "notSent" });
-  if (post) await replica.commands.post(post).then(() => console.log("posted", post));`;
+  if (post) await replica.commands.post(post).then(() => console.log("posted", post));
+  for (let id = options.id; isBusy; id += 3, await setTimeout(20))
+    await replica.commands.post(id).then(() => console.log("accepted " + id + "."));`;
 
 it.for(["blocks", "fills the heap"])("a send that %s is turned off", { timeout: EXAMPLE_TIMEOUT }, async (fault) => {
   const cwd = makeProject();
@@ -55,9 +57,13 @@ it.for(["blocks", "fills the heap"])("a send that %s is turned off", { timeout: 
   }
   const [, value] = await logged(/suspect is send\(\) of the outbox "unsent", .*: odd\..*\s.*METALRAFT_SKIP=(\S+)\n/);
   await logged(/odd\. But other code may be the cause/);
-  await restart({ fault, post: "later" }, { METALRAFT_SKIP: value });
+  await restart({ fault, post: "later", isBusy: true }, { METALRAFT_SKIP: value });
   await logged(/(posted later.*){3}/s);
   await logged(/the outbox "unsent" cannot read its query/);
+  await logged(/accepted \d\d/);
+  const skipping = running;
   await restart({});
+  for (const { stdout } of skipping)
+    for (const [, id] of stdout.matchAll(/accepted (\d+)\./g)) await logged(new RegExp(`sent ${id}\\.`));
   await Promise.all([logged(/sent odd/), logged(/sent later/)]);
 });
