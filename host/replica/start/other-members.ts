@@ -1,24 +1,9 @@
 /** Says what to do when a replica's options name other members than its data directory has. The directory counts. */
 
 import { MemberRole } from "../../core/abi.js";
-import { OtherMembersError, ownerIn } from "../../node/owner.js";
 import type { NodeId } from "../../traits/transport.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 import type { ReplicaParts } from "../parts.js";
-
-/**
- * Refuses `join` for a cluster that has only ever had this member, which would go on beside the one to be joined. The
- * last member of a larger cluster may keep its options.
- */
-export function expectJoinable({ id, node, record }: ProgramContext, { join, storage }: ReplicaParts): void {
-  if (join === undefined || record.isDamaged || node.roles() === 0) return;
-  const { formerMembers = [], storages } = record.facts;
-  const initial = ownerIn(storage.owner)?.members ?? [];
-  const present = node.members().map((member) => member.id);
-  const known = [...initial, ...present, ...formerMembers, ...Object.keys(storages).map(Number)];
-  if (initial.length > 0 && known.every((each) => each === id))
-    throw new OtherMembersError(`member ${id} has a cluster of its own, and cannot join another`, [id]);
-}
 
 /** Describes an option that does nothing with this directory, or a missing one; undefined if the options fit. */
 export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaParts): string | undefined {
@@ -32,10 +17,9 @@ export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaP
       `${directory} belongs to a cluster of ` + `${nameMembers(members)}. To reach them, give members or join as before`
     );
   if (join === undefined || !isVoter(id)) return undefined;
+  // This is no error: the others may have left, or may be about to join this member.
   if (members.length === 1)
-    return (
-      `${directory} holds the last member of its cluster, so join does nothing. ` + `To join another cluster, ${remedy}`
-    );
+    return `${directory} holds a cluster of its own, so join does nothing. To join another cluster, ${remedy}`;
   if (replaces !== undefined && isVoter(replaces))
     return `${directory} holds a member already, so replaces does nothing. To replace member ${replaces}, ${remedy}`;
   return undefined;

@@ -13,7 +13,7 @@ import type { Events } from "../events.js";
 import { DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import { type MachineVersion, versionOf } from "../state/versions.js";
 import type { LoneStart } from "./lone-start.js";
-import { checkMemberOptions, expectJoinable } from "./other-members.js";
+import { checkMemberOptions } from "./other-members.js";
 
 export interface StartStepsOptions {
   readonly parts: ReplicaParts;
@@ -50,7 +50,6 @@ export class StartSteps implements StartHooks {
     const { id, interpreter, queue, record, store } = this.context;
     const { storedIndex } = interpreter;
     queue.abandonRestoration();
-    expectJoinable(this.context, this.options.parts);
     // In a cluster, a store may be ahead of a log whose first write was lost in a crash. The roster tells that from a lost directory.
     const mayBeAhead = !this.#isAlone && record.facts.storages[id] !== undefined;
     if (isNew && storedIndex > (record.facts.restoredIndex ?? 0) && !mayBeAhead)

@@ -19,12 +19,13 @@ const GIVE_MEMBERS = /^refused: DATA belongs to a cluster of members 1, 2, 3\. G
 const CUT_OFF = /^\[cut off] with 1,2,3: DATA belongs to a cluster .* give members or join as before$/;
 const NOT_REPLACED = /^\[cluster] with 1,2,3: .* To replace member 2, use a new id and an empty directory$/;
 const NOT_RESTORED = /^\[(alone|cluster)] with [\d,]+: .* restore does nothing\. To go back to that backup/;
-const LAST = /^\[cluster] with 3: DATA holds the last member of its cluster/;
+const LAST = /^\[cluster] with 3: DATA holds a cluster of its own, so join does nothing/;
+const NOT_JOINED = /^\[alone] with 3: .+ holds a cluster of its own, so join does nothing.* an empty directory$/;
 
 /** By the past of member 3, the outcome for each of the options. A pair has those without and with a snapshot. */
 const TABLE: Record<string, (RegExp | [RegExp, RegExp])[]> = {
   empty: [/^\[] with 3$/, IN_CLUSTER, IN_CLUSTER, /^\[cluster] with 1,3$/, /^\[backup] with 3$/],
-  "ran alone": [/^\[alone] with 3$/, GROW, USE_EMPTY, USE_EMPTY, NOT_RESTORED],
+  "ran alone": [/^\[alone] with 3$/, GROW, [USE_EMPTY, NOT_JOINED], [USE_EMPTY, NOT_JOINED], NOT_RESTORED],
   "first member": [
     [GIVE_MEMBERS, CUT_OFF],
     IN_CLUSTER,
@@ -118,5 +119,16 @@ it("a lone replica grows as its refusal says, and still starts with join when th
   expect(await second.queries.lines()).toEqual(["alone"]);
   await second.leave();
   await first.stop();
-  expect(await outcomeOf({ data, network, ...JOIN })).toMatch(/^\[alone] with 3: .* the last member/);
+  expect(await outcomeOf({ data, network, ...JOIN })).toMatch(NOT_JOINED);
+});
+
+it("the first member may get join before the second one has started", async () => {
+  const network = new MemoryNetwork();
+  const data = temporaryDirectory();
+  const alone = await start({ id: 3, data, network, address: "three" });
+  await alone.commands.add("alone");
+  await alone.stop();
+  await start({ id: 3, data, network, ...JOIN });
+  const second = await start({ id: 1, network, address: "one", join: { id: 3, address: "three" } });
+  expect(await second.queries.lines()).toEqual(["alone"]);
 });
