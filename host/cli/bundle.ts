@@ -110,7 +110,7 @@ async function buildAndCheck(entry: string, flags: Flags) {
     let report = await check(build, entry, flags, "watched");
     // `structuredClone(process.env)` throws for the proxy that watches the environment.
     if (failureOf(report)?.includes("could not be cloned")) report = await check(build, entry, flags, "plain");
-    // Unset variables do not excuse an error that stays the same once they are set.
+    // Unset switches, such as NODE_ENV, do not excuse an error that stays the same once they are set.
     if ("unproven" in report && report.unproven !== undefined) {
       const again = await check(build, entry, flags, "watched", report.unproven.variables);
       if (failureOf(again) === report.unproven.failure) report = again;
@@ -149,7 +149,7 @@ async function check(
   };
   removeAtEnd(request.bundle);
   exportBundle(request.bundle, bundle);
-  const dummies = variablesToSet.map((name) => [name, /PATH|FILE|DIR/i.test(name) ? join(temporary, name) : "1"]);
+  const dummies = variablesToSet.map((name) => [name, name === "NODE_ENV" ? "production" : "1"]);
   // Standard output is for results, so the machine's own output goes to standard error.
   const child = spawn(process.execPath, [...process.execArgv, CHECK, JSON.stringify(request)], {
     stdio: ["ignore", 2, 2],

@@ -17,6 +17,8 @@ const MISSING_DRIVER = /MODULE_NOT_FOUND|UNKNOWN_BUILTIN|DLOPEN|NODE_MODULE_VERS
 const MISSING_FILE = /ENOENT|EACCES|no such file|unable to open database|directory does not exist|could not be found/i;
 /** Matches the errors of JavaScript and SQLite that a missing environment variable cannot explain. */
 const TYPO = /is not a (function|constructor)|syntax error|no such (table|column)/;
+/** Matches the variables whose value can be guessed. A dummy for a secret or a URL may fail just as no value does. */
+const SWITCH = /^(NODE_ENV|CI|(\w+_)?(DEBUG|VERBOSE|TRACE))$/;
 
 export interface CheckRequest {
   readonly bundle: string;
@@ -36,7 +38,7 @@ export type CheckReport =
       readonly version: number;
       readonly isWasm: boolean;
       readonly openFailure?: string;
-      /** Set if only unset variables excuse `openFailure`, and the error does not point to any of them. */
+      /** Set if only unset switches excuse `openFailure`, and the error names none of them. */
       readonly unproven?: { readonly variables: readonly string[]; readonly failure: string };
     }
   | { readonly failure: string; readonly code?: string | undefined; readonly step?: Step | undefined };
@@ -98,11 +100,6 @@ function missingVariables(error: unknown): string[] {
   return [...new Set([...unsetReads, ...ofCopy])].filter((name) => words.has(name) && !environment[name]);
 }
 
-/** Whether an error has a variable's name or its last word, as "the key is too short" has for DB_KEY. */
-function pointsTo(failure: string, variable: string): boolean {
-  return new RegExp(`\\b(${variable}|${variable.split("_").at(-1)})\\b`, "i").test(failure);
-}
-
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */
 function settled(workers: readonly Promise<unknown>[]): Promise<unknown> {
   return new Promise((resolve) => {
@@ -142,9 +139,8 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
     if (missing === undefined) return { ...passed, openFailure: reason };
     const failure = describeError(error);
     const excused = { ...passed, openFailure: `${reason}; unset: ${missing.join(", ")}` };
-    return missing.some((name) => pointsTo(failure, name))
-      ? excused
-      : { ...excused, unproven: { variables: missing, failure } };
+    const isTestable = !isEnvironmentCopied && missing.every((name) => SWITCH.test(name) && !failure.includes(name));
+    return isTestable ? { ...excused, unproven: { variables: missing, failure } } : excused;
   }
 }
 

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { readBundle, writeBundle } from "../../../../host/machine/bundle/format.js";
 import { snippet } from "../../../e2e/guide/snippets.js";
 import { ROOT } from "../../../support/processes/example.js";
@@ -222,11 +222,16 @@ it.each([
   ['process.env.DB_KEY = "a"; if (process.env.DB_KEY) throw new Error("DB_KEY is short")', 1, "fails: DB_KEY is"],
   ["process.env.DB_KEY ?? Math.rnd()", 1, "fails: Math.rnd is not a function"],
   ['if (process.env.DB_KEY?.length !== 64) throw new Error("bad key")', 0, "(bad key; unset: DB_KEY)"],
-  ['if (!process.env.DB_KEY) Buffer.alloc(1); Buffer.alloc("5")', 1, 'fails: The "size" argument'],
+  ["new URL(process.env.DB_KEY)", 0, "unset: DB_KEY)"],
+  ['if (process.env.DB_KEY?.length !== 64) throw new Error("bad settings")', 0, "(bad settings; unset: DB_KEY)"],
+  ['({ production: "a" })[process.env.NODE_ENV].trim()', 0, "unset: NODE_ENV)"],
+  ['if (!process.env.NODE_ENV) Buffer.alloc(1); Buffer.alloc("5")', 1, 'fails: The "size" argument'],
   ["process.exit(7)", 0, "opened here (the process ends"],
   ["new Databse()", 1, "opening the database fails: Databse is not defined"],
   [`throw new Error('near "PRAGM": syntax error')`, 1, "opening the database fails: near"],
 ])("forgives only a missing driver, file or variable when it opens the database: %s", async (open, code, message) => {
+  vi.stubEnv("NODE_ENV", undefined);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const project = new Project().write({
     "src/machine.ts": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
       import { env } from "node:process";
@@ -236,6 +241,9 @@ it.each([
   const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
   expect(await build()).toMatchObject({ code, stderr: expect.stringContaining(message) });
   expect(
-    await build("--no-initial", ...["DB_KEY", "db_key", "src/machine.ts"].flatMap((name) => ["--allow", name])),
+    await build(
+      "--no-initial",
+      ...["DB_KEY", "db_key", "NODE_ENV", "src/machine.ts"].flatMap((name) => ["--allow", name]),
+    ),
   ).toMatchObject({ code: 0, stderr: "" });
 });
