@@ -80,7 +80,8 @@ async function stop() {
 // scripts/cluster.ts stops a member by disconnecting from it, because Windows has no SIGTERM.
 for (const event of ["SIGINT", "SIGTERM", "disconnect"]) process.on(event, stop);
 if (process.connected === false) void stop();
-log(`serves version ${machine.version} at ${settings.url}`);
+const note = settings.development ? "" : " (a new version takes effect only once all members have it)";
+log(`serves version ${machine.version} at ${settings.url}${note}`);
 
 await replica.stopped;
 process.off("disconnect", stop);
