@@ -7,7 +7,7 @@ import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness, NO_VOTER_YET, STATE_DIFFERS } from "../../member/readiness.js";
-import { BadChangeError, CorruptError, NoQuorumError, StoppedError } from "../../node/errors.js";
+import { BadChangeError, ChangePendingError, CorruptError, NoQuorumError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { PREPARING } from "../../node/snapshot/progress.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
@@ -15,7 +15,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
 import type { MemberChanges } from "../cluster/membership.js";
 import { platformOf } from "../cluster/platforms.js";
-import { nameMembers, type ProgramContext } from "../context.js";
+import { isResyncPending, nameMembers, type ProgramContext } from "../context.js";
 import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
@@ -147,20 +147,23 @@ export class Operations {
 
   /**
    * On the leader: refuses a change of the members that would remove the only usable state.
-   * @param isForced whether the operator relies on remaining members that do not respond
-   * @throws {BadChangeError | NoQuorumError}
+   * @param isForced whether the operator relies on remaining members that do not respond, or that await a resync
+   * @throws {ChangePendingError | NoQuorumError}
    */
   async expectStateAmong(target: readonly { readonly id: NodeId }[], isForced: boolean): Promise<void> {
     const { id, node, peers } = this.context;
     const leaving = [id, ...peers()].filter((member) => target.every((each) => each.id !== member));
     if (!node.isLeader || target.length === 0 || !(await this.guards.earlierPrograms.haveOnlyState(leaving))) return;
-    const silent = target.filter((each) => each.id !== id && this.guards.monitor.statusOf(each.id) === undefined);
-    if (isForced && silent.length > 0) return;
+    const statuses = new Map(this.guards.monitor.statuses());
+    const silent = target.filter((each) => statuses.get(each.id) === undefined);
+    // Members that differ have states of their own, which the operator may prefer.
+    if (target.every((each) => statuses.get(each.id)?.standing === "wrong")) return;
+    if (isForced && (silent.length > 0 || target.some((each) => isResyncPending(this.context, each.id)))) return;
     if (silent.length === target.length) throw new NoQuorumError();
-    throw new BadChangeError(
-      `no other member that responds has copied the state of ${nameMembers(leaving)}: ` +
-        "wait until a remaining member is ready, and try again",
-    );
+    // The commands of all releases try again after this error, so they wait for the copy.
+    throw Object.assign(new ChangePendingError(), {
+      message: `no other member that responds has copied the state of ${nameMembers(leaving)} yet`,
+    });
   }
 
   #programView(): ProgramView {

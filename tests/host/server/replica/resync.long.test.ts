@@ -100,18 +100,40 @@ it("resync warns of a source that is the one that differs, asks only on a termin
   expect(await Promise.all(restored.map(({ queries }) => queries.owner()))).toEqual([7, 7, 7]);
 });
 
-it("remove refuses the only member with a state, and warns if that member is down", async () => {
+it("remove keeps the only member with a state, and warns if that member is down", async () => {
   const replicas = await startThree((id) => id);
   const [first, second] = replicas;
   const served = await Promise.all(replicas.map((replica) => serveReplica(replica, { listen: "127.0.0.1:0" })));
   for (const each of served) onTestFinished(() => each.stop());
-  const remove = (through: number) => runCli(["remove", "1", "--node", `127.0.0.1:${served[through - 1]?.port}`]);
+  const remove = (through: number, ...flags: string[]) =>
+    runCli(["remove", "1", ...flags, "--node", `127.0.0.1:${served[through - 1]?.port}`]);
   await first.commands.claim();
   vi.spyOn(first.node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
   await (first as unknown as RunningReplica).operations.resync(1, 10_000);
   await until(() => first.isLeader);
-  expect((await remove(1)).stderr).toContain("has copied the state of member 1");
+  expect((await remove(1, "--timeout", "3")).stderr).toContain("the state of member 1 yet. Trying again");
   expect(second.members).toHaveLength(3);
   await first.stop();
   expect(await remove(2)).toMatchObject({ code: 0, stderr: expect.stringContaining("keep the data of node 1") });
+});
+
+it.each(["differs", "awaits a resync"])("remove can leave only a member that %s, with a warning", async (kind) => {
+  const [first, second, third] = await startThree((id) => (id === 3 ? 7 : 1));
+  const served = await serveReplica(first, { listen: "127.0.0.1:0" });
+  onTestFinished(() => served.stop());
+  await first.commands.claim();
+  await vi.waitUntil(async () => {
+    await [first, second, third].find(({ isLeader }) => isLeader)?.node.compareStates();
+    return third.node.isCorrupt;
+  }, 10_000);
+  await until(() => first.isLeader || second.isLeader);
+  if (kind !== "differs") {
+    vi.spyOn(first.node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
+    await (first as unknown as RunningReplica).operations.resync(1, 10_000);
+  }
+  const flags = ["--node", `127.0.0.1:${served.port}`, ...(kind === "differs" ? [] : ["--force"])];
+  const { code, stderr } = await runCli(["remove", "1", "2", ...flags]);
+  expect([code, stderr]).toEqual([0, expect.stringContaining("keep the data of nodes 1, 2")]);
+  await until(() => third.isReady);
+  expect(await third.queries.owner()).toBe(7);
 });
