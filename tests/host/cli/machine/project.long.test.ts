@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { machineCommand } from "../../../../host/cli/machine/machine.js";
 import { Project, readMachine } from "../../../../host/cli/machine/project-directory.js";
+import { AdminClient } from "../../../../host/client/admin-client.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { COMPILE_TIMEOUT } from "../../wasm-machine/sources.js";
 
@@ -71,6 +72,21 @@ test("an edit follows the version that machine serve saw, and warns of a later i
   expect(image().previous?.sha256).toBe(first.sha256);
   expect(await run("project", at("p"), "--previous", kept)).not.toContain("--previous");
   expect(image().previous?.sha256).toBe(second.sha256);
+});
+
+test("a deployment asks first if the project's boards need a larger stack", patient, async () => {
+  const { at, run } = desk();
+  const project = new Project(at("p"));
+  await run("project", at("p"), "--wifi", "");
+  const body = { sha256: readMachine(project.imageMachine ?? "").sha256 };
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(Project, "here").mockReturnValue(project);
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const send = vi.spyOn(AdminClient.prototype, "send").mockResolvedValue({ kind: "done", body } as never);
+  const lines = Array.from({ length: 300 }, (_, at) => `if (uid == ${5_000_000_000 + 7919 * at}) return 1;`);
+  appendFileSync(at("count.ts"), `export function swipe(uid: u64): i32 { ${lines.join("\n")} return 0; }`);
+  await expect(run("deploy")).rejects.toThrow("may stop boards with older firmware, so confirm it with --yes");
+  expect(send.mock.calls.map(([{ method }]) => method)).toEqual(["GET"]);
 });
 
 test("a project keeps its main/, hears what that lacks, and gets a new one once that is moved", patient, async () => {
