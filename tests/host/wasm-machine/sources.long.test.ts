@@ -237,6 +237,9 @@ describe("a source that release 0.2.0 builds", () => {
     const checks = Array.from({ length: 600 }, (_, at) => `assert(n != ${at}, "${`${at}`.padEnd(120, "!")}");`);
     const { file, warnings } = await build(`export function query(): void {}
       export function apply(): void { const n = input.decimal(0, 0); ${checks.join("\n")} }`);
-    expect([file.format, warnings]).toEqual([1, [expect.stringContaining("a machine at most 65536")]]);
+    expect([file.format, warnings]).toEqual([
+      1,
+      [expect.stringContaining("a machine at most 65536"), expect.stringContaining("may stop boards:")],
+    ]);
   });
 });
