@@ -158,16 +158,22 @@ export class Attempts {
   }
 
   /** A member's time limit. It doubles when all members have exceeded it, so that slow commands complete too. */
+  get #grownLimit(): number {
+    return this.#firstLimit * 2 ** Math.floor(this.#timeouts / this.endpoints.urls.length);
+  }
+
   #limitOf(member: number, silence: number): number {
-    const doubled = this.#firstLimit * 2 ** Math.floor(this.#timeouts / this.endpoints.urls.length);
     // A second attempt at a member does not stay open, so the member must respond while the client waits.
-    const awaited = this.#hasOverdue(member) ? silence - this.#grace : doubled;
-    return Math.min(doubled, awaited, MAX_REQUEST_MS);
+    const awaited = this.#hasOverdue(member) ? silence - this.#grace : this.#grownLimit;
+    return Math.min(this.#grownLimit, awaited, MAX_REQUEST_MS);
   }
 
   #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
-    return monitorUpload(this.endpoints, member, silence, () => {
-      this.#skipsProbes = this.endpoints.urls.length === 1 && this.#hasOverdue(member);
+    const mayBeBalanced = this.endpoints.urls.length === 1;
+    // Some slow links have no queue, and so look idle. Their uploads complete because this limit grows.
+    const idle = mayBeBalanced ? Math.max(silence, this.#grownLimit + this.#grace) : Number.POSITIVE_INFINITY;
+    return monitorUpload(this.endpoints, member, { silence, idle }, () => {
+      this.#skipsProbes = mayBeBalanced;
       onSilence();
     });
   }

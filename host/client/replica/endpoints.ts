@@ -82,6 +82,8 @@ export interface Endpoints {
   readonly page: Page | undefined;
   /** Whether `fetch` may send a request twice by itself, as browsers do when a reused connection breaks. */
   readonly mayResend: boolean;
+  /** The shortest time so far from a request to the head of its response. */
+  quickestMs?: number;
 }
 
 /** The ms for which a member may be silent after it has started a call with this time limit. */
@@ -130,13 +132,15 @@ export interface RequestListener {
 
 /** Sends one request to one member, and resolves with its reply or failure. Never rejects. */
 export async function sendRequest(
-  { fetch, headers, runtime, urls }: Endpoints,
+  endpoints: Endpoints,
   member: number,
   { accept = CBOR_TYPE, body, method = "POST", onEvents, path }: EndpointRequest,
   limit: number,
   connection: AbortController,
   listener?: RequestListener,
 ): Promise<Reply> {
+  const { fetch, headers, runtime, urls } = endpoints;
+  const begun = runtime.now();
   let isSent = false;
   try {
     const all = { ...(await headers()), accept, "content-type": CBOR_TYPE, [TIMEOUT_HEADER]: String(limit) };
@@ -145,6 +149,7 @@ export async function sendRequest(
     isSent = true;
     const init = { method, headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
     const response = await fetch(urls[member] + path, init);
+    endpoints.quickestMs = Math.min(runtime.now() - begun, endpoints.quickestMs ?? Number.POSITIVE_INFINITY);
     const reader = response.body?.getReader();
     // A wrapper of `fetch` may lose the signal: Node's `Request` follows it only until the request is collected.
     const cancel = () => void Promise.resolve(reader?.cancel?.()).catch(() => undefined);

@@ -215,6 +215,18 @@ it.each([2, 3, 4])(
   },
 );
 
+it.each([1, 400])("an upload is retried in time if only its probes get responses, after %d ms", async (ms) => {
+  let uploads = 0;
+  const answer = (request: ScriptedRequest) => {
+    const result = request.url.endsWith("sessions") ? 1 : [{ result: 7 }, { result: 8 }];
+    if (result === 1 || uploads++ > 0) setTimeout(() => request.reply({ result }), ms);
+  };
+  const { commands } = scriptedClient(answer, {}, ["http://balancer"]).client;
+  const calls = Promise.all([commands.add(new Uint8Array(200_000)), commands.add(1, { timeout: 5000 })]);
+  const [results] = await Promise.all([calls, pass(30_000)]);
+  expect(results).toEqual([7, 8]);
+});
+
 it("a cluster that needs 10 s for each commit gets that time", async () => {
   const { client } = scriptedClient((request) => {
     const limit = Number(request.init.headers["metalraft-timeout"]);
