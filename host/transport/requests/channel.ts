@@ -16,6 +16,8 @@ const FRAGMENT_BYTES = 16 << 10;
 const MAX_WINDOW_BYTES = 2 << 20;
 const DATAGRAM_WINDOW_BYTES = 192 << 10;
 const DATAGRAM_WINDOW_FRAGMENTS = 16;
+/** The smallest window of an urgent transfer. */
+const URGENT_WINDOW_BYTES = 192 << 10;
 const DEFAULT_ELECTION_TIMEOUT = 1000;
 const STALL_TIMEOUTS = 5;
 
@@ -98,8 +100,11 @@ export class Channel {
     this.#send({ type, code: 0, peer, requestId, total, offset, fragment: EMPTY });
   }
 
-  /** Fetches the rest of the payload that begins with `first`. */
-  download(type: number, first: Packet, ended: (payload: Uint8Array | undefined) => void): Download {
+  /**
+   * Fetches the rest of the payload that begins with `first`.
+   * @param isUrgent whether an application's deadline may depend on it. It then does not slow down for heartbeats
+   */
+  download(type: number, first: Packet, isUrgent: boolean, ended: (payload: Uint8Array | undefined) => void): Download {
     const { electionTimeout = DEFAULT_ELECTION_TIMEOUT, now = () => performance.now() } = this.#options;
     const hasDatagrams = this.fragmentBytes + PACKET_HEADER_BYTES < MAX_PACKET_BYTES;
     const datagramWindow = Math.min(DATAGRAM_WINDOW_BYTES, DATAGRAM_WINDOW_FRAGMENTS * first.fragment.length);
@@ -107,6 +112,7 @@ export class Channel {
       now,
       electionTimeout,
       stallMs: this.stallMs,
+      minWindow: isUrgent ? URGENT_WINDOW_BYTES : 0,
       maxWindow: hasDatagrams ? datagramWindow : MAX_WINDOW_BYTES,
       after: (ms, task) => this.runtime.after(ms, task),
       fetch: (offset) => this.fetch(type, first, offset),

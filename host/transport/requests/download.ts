@@ -32,7 +32,8 @@ export interface DownloadOptions {
   readonly electionTimeout: number;
   /** The ms without progress after which the sender is given up. */
   readonly stallMs: number;
-  /** The largest window, in bytes. */
+  /** The smallest and the largest window, in bytes. */
+  readonly minWindow: number;
   readonly maxWindow: number;
   readonly fetch: (offset: number) => void;
   /** Called once, unless the download is cancelled: with the payload, or without one if the sender has stalled. */
@@ -106,9 +107,10 @@ export class Download {
   }
 
   #fillWindow(): void {
-    const { fetch, maxWindow, now } = this.#options;
+    const { fetch, maxWindow, minWindow, now } = this.#options;
     const size = this.#fragmentBytes;
-    const fragments = Math.max(MIN_WINDOW_FRAGMENTS, Math.round(Math.min(this.#window, maxWindow) / size));
+    const window = Math.min(Math.max(this.#window, minWindow), maxWindow);
+    const fragments = Math.max(MIN_WINDOW_FRAGMENTS, Math.round(window / size));
     for (; this.#missing.size < fragments && this.#next < this.bytes; this.#next += size) {
       this.#missing.set(this.#next, { at: now(), inFlight: (this.#missing.size + 1) * size });
       fetch(this.#next);

@@ -3,16 +3,18 @@
 import type { NodeId } from "../../traits/transport.js";
 import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
 import type { Download } from "./download.js";
-import { type Packet, PacketType, PROBE_KIND, ResponseStatus } from "./format.js";
+import { type Packet, PacketType, PROBE_KIND, RequestKind, ResponseStatus } from "./format.js";
 
 const MAX_CALLS = 4096;
+/** The ms of silence that end an application's request without `timeout`. */
+const APPLICATION_SILENCE_MS = 5000;
 /** The first request id is drawn below this, which leaves as much room above it. */
 const MAX_FIRST_ID = 2 ** 52;
 
 export interface RequestOptions {
   /**
    * ms until the whole response must have arrived. Without it, a transfer may take as long as it advances, and the
-   * request ends after a silence of 5,000 ms, or of five election timeouts if that is longer.
+   * request ends after a silence of 5,000 ms.
    */
   readonly timeout?: number;
   readonly signal?: AbortSignal;
@@ -115,7 +117,8 @@ export class Requester {
   /** Sets a call's timer to its next probe, or to its deadline, of which `elapsed` ms have passed. */
   #wait(call: Call, elapsed: number): void {
     const { options, request } = call;
-    const limit = options.timeout ?? options.idleTimeout ?? this.#channel.stallMs;
+    const silence = request.code >= RequestKind.APPLICATION ? APPLICATION_SILENCE_MS : this.#channel.stallMs;
+    const limit = options.timeout ?? options.idleTimeout ?? silence;
     const next = Math.min(limit, elapsed + (options.probeInterval ?? limit));
     call.cancelTimer?.();
     call.cancelTimer = this.#channel.runtime.after(next - elapsed, () => {
@@ -146,7 +149,8 @@ export class Requester {
     } else if (total > MAX_PAYLOAD_BYTES) this.#fail(call, "too-large", `node ${peer} responded with ${total} bytes`);
     else if (!this.#channel.reserve(total)) this.#fail(call, "busy", `no room for a response of ${total} bytes`);
     else {
-      call.download = this.#channel.download(PacketType.FETCH_RESPONSE, first, (response) => {
+      const isUrgent = call.request.code >= RequestKind.APPLICATION && call.options.timeout !== undefined;
+      call.download = this.#channel.download(PacketType.FETCH_RESPONSE, first, isUrgent, (response) => {
         if (response === undefined) return this.#fail(call, "timeout", `node ${peer} stopped sending its response`);
         this.#channel.fetch(PacketType.FETCH_RESPONSE, first, total);
         this.#end(call);

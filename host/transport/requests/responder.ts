@@ -3,7 +3,7 @@
 import type { NodeId } from "../../traits/transport.js";
 import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
 import type { Download } from "./download.js";
-import { type Packet, PacketType, PROBE_KIND, ResponseStatus } from "./format.js";
+import { type Packet, PacketType, PROBE_KIND, RequestKind, ResponseStatus } from "./format.js";
 
 const MAX_CONTEXTS = 4096;
 
@@ -70,7 +70,8 @@ export class Responder {
       this.#contexts.set(key, context);
       if (fragment.length === total) void this.#run(context, handler, new Uint8Array(fragment));
       else {
-        context.download = this.#channel.download(PacketType.FETCH_REQUEST, first, (request) => {
+        const isUrgent = first.code >= RequestKind.APPLICATION;
+        context.download = this.#channel.download(PacketType.FETCH_REQUEST, first, isUrgent, (request) => {
           context.download = undefined;
           if (request === undefined) this.#end(context);
           else void this.#run(context, handler, request);

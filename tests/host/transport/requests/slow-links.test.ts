@@ -7,7 +7,7 @@ import { Line } from "../../../../sim/host-world/kernel/line.js";
 import { VirtualClock } from "../../../support/clocks.js";
 
 /** Node 1 asks node 2, whose responses have `responseBytes`. */
-function link(mbit: number, roundTrip: number, responseBytes: number) {
+function link(mbit: number, roundTrip: number, responseBytes: number, electionTimeout = 1000) {
   const clock = new VirtualClock(5);
   onTestFinished(() => clock.close());
   const traffic = { packets: 0, bytes: 0, longestMs: 0, drops: (_packet: number) => false };
@@ -21,7 +21,8 @@ function link(mbit: number, roundTrip: number, responseBytes: number) {
       setTimeout(() => (to === 1 ? one : two).receive(packet), ms);
     };
     const runtime = { ...clock.runtime, random: () => 0 };
-    return { line, requests: new PeerRequests({ cluster: 7n, group: 0, id, transport: { send }, runtime }) };
+    const options = { cluster: 7n, group: 0, id, transport: { send }, runtime, electionTimeout };
+    return { line, requests: new PeerRequests(options) };
   };
   const ends = [make(1), make(2)] as const;
   const one: PeerRequests = ends[0].requests;
@@ -73,9 +74,23 @@ it.each([
 
 it("the caller's timeout ends a transfer that advances, and silence ends any other", async () => {
   const { ask, traffic } = link(1, 150, 600_000);
-  await expect(ask(1, { timeout: 1000 })).rejects.toThrow("within 1000 ms");
   expect(await ask(1, { idleTimeout: 1000 })).toBe(600_000);
   const last = traffic.packets + 20;
   traffic.drops = (packet) => packet > last;
   await expect(ask(1, { idleTimeout: 1000 })).rejects.toThrow("within 1000 ms");
+  traffic.drops = () => false;
+  await expect(ask(1, { timeout: 1000 })).rejects.toThrow("within 1000 ms");
+});
+
+it.each([
+  [1, 900_000],
+  [900_000, 1],
+])("a request of %i bytes with a response of %i meets its timeout on a distant link", async (bytes, responseBytes) => {
+  expect(await link(1000, 800, responseBytes).ask(bytes, { timeout: 5000 })).toBe(responseBytes);
+});
+
+it("a long election timeout does not prolong the wait for a silent peer", async () => {
+  const { ask, traffic } = link(1, 150, 1, 3000);
+  traffic.drops = () => true;
+  await expect(ask(1)).rejects.toThrow("within 5000 ms");
 });
