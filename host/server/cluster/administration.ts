@@ -100,7 +100,7 @@ export class Administration {
       const deadline = this.options.now() + timeout;
       const ofLeader = await leader.members(timeout);
       // From then on, this node's configuration is as new as the leader's committed one.
-      await node.read("index");
+      await this.#catchUp();
       return refusing(
         change(
           (target, base) => leader.reconfigure(target, { base, force, timeout: deadline - this.options.now() }),
@@ -124,9 +124,15 @@ export class Administration {
   /** Authorizes the caller once the log is applied: a leader may not have applied the latest change of users yet. */
   async #authorize({ origin }: Asked): Promise<void> {
     const { node, now } = this.options;
-    if (node.status.applied < node.status.lastIndex) await node.read("index");
+    if (node.status.applied < node.status.lastIndex) await this.#catchUp();
     await origin.admit?.();
     if (now() >= origin.deadline) throw new ClusterError("not ready", "the leader has not applied its log yet");
+  }
+
+  /** Waits for the log. A server's state must be sound, because it has the users. That of a replica may differ. */
+  #catchUp(): Promise<void> {
+    const { node, remoteLeader } = this.options;
+    return remoteLeader === undefined ? node.read("index") : node.catchUp();
   }
 
   #leadingBoard(boards: Boards): RemoteLeader {

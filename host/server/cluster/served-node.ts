@@ -30,6 +30,7 @@ export type AdministeredNode = Pick<
   | "roles"
   | "report"
   | "read"
+  | "catchUp"
   | "reconfigure"
   | "transfer"
   | "snapshot"

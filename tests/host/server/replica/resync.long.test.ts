@@ -117,16 +117,30 @@ it("remove keeps the only member with a state, and warns if that member is down"
   expect(await remove(2)).toMatchObject({ code: 0, stderr: expect.stringContaining("keep the data of node 1") });
 });
 
-it.each(["differs", "awaits a resync"])("remove can leave only a member that %s, with a warning", async (kind) => {
+/** Starts three members, of which the third differs and follows. */
+async function startWithOutlier() {
   const [first, second, third] = await startThree((id) => (id === 3 ? 7 : 1));
-  const served = await serveReplica(first, { listen: "127.0.0.1:0" });
-  onTestFinished(() => served.stop());
   await first.commands.claim();
   await vi.waitUntil(async () => {
     await [first, second, third].find(({ isLeader }) => isLeader)?.node.compareStates();
     return third.node.isCorrupt;
   }, 10_000);
   await until(() => first.isLeader || second.isLeader);
+  return { first, third };
+}
+
+it("remove works through the member that differs", async () => {
+  const { first, third } = await startWithOutlier();
+  const served = await serveReplica(third, { listen: "127.0.0.1:0" });
+  onTestFinished(() => served.stop());
+  expect(await runCli(["remove", "3", "--node", `127.0.0.1:${served.port}`])).toMatchObject({ code: 0 });
+  await until(() => first.members.length === 2);
+});
+
+it.each(["differs", "awaits a resync"])("remove can leave only a member that %s, with a warning", async (kind) => {
+  const { first, third } = await startWithOutlier();
+  const served = await serveReplica(first, { listen: "127.0.0.1:0" });
+  onTestFinished(() => served.stop());
   if (kind !== "differs") {
     vi.spyOn(first.node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
     await (first as unknown as RunningReplica).operations.resync(1, 10_000);

@@ -122,6 +122,10 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
     return kind === "lease" && this.lease;
   }
 
+  catchUp(): Promise<void> {
+    return this.read("index");
+  }
+
   read(kind: string): Promise<void> {
     this.reads.push(kind);
     if (this.leader === 0) return Promise.reject(new NotLeaderError(0));
