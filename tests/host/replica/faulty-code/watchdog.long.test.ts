@@ -55,7 +55,7 @@ const RESTART = "correct it, and restart the member";
 const REPORTS = [
   ['query "search"', RESTART],
   ['the schema of "arm"', RESTART],
-  ['command "arm" at index (\\d+)', "stop each member .*: metalraft skip \\1 --data data"],
+  ['command "arm" at index (\\d+)', "stop each member .*: metalraft skip \\1 --data .+data"],
   ["due.expire", RESTART],
   ["migrate\\(\\) of version 2", RESTART],
   ["initial\\(\\) of version 1", RESTART],
