@@ -65,7 +65,7 @@ function project(kind: "memory" | "durable") {
 
 /** The line that a notice prints, and its index. */
 function lineIn(output: string): [string, number] {
-  expect(output).toMatch(/command "add" at index (\d+).*metalraft skip \1 --data data\/1$/m);
+  expect(output).toMatch(/command "add" at index (\d+).*metalraft skip \1 --data .+data\/1$/m);
   const [line = "", index] = /metalraft skip (\d+).*/.exec(output) ?? [];
   return [line, Number(index)];
 }
