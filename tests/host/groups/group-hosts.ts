@@ -55,6 +55,8 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   /** Whether the groups have snapshot stores, and compare their states. */
   hasSnapshots = true;
   comparesStates = false;
+  /** The transports of crashed hosts, whose code may run on until it fails at the dead disk. */
+  readonly #crashed = new Set<BreakableTransport>();
   readonly #groups: readonly number[];
   readonly #thresholds: SnapshotThresholds;
 
@@ -85,7 +87,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
       capacity: QUICK,
       runtime: runtimeOn(this.clock.timers(ALARMS + id)),
       onNotice: (notice) => this.notices.push({ ...notice, id }),
-      onFailure: (_group, error) => this.failures.push(error),
+      onFailure: (_group, error) => this.#crashed.has(transport) || this.failures.push(error),
     });
     const part = { id, host, wal, transport, clock, machines: new Map<number, Recorder>() };
     await host.start();
@@ -130,6 +132,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   /** Power fails: the host is gone, and its disk has what was durable and parts of the rest. */
   async crash(id: number): Promise<void> {
     const { transport } = this.member(id);
+    this.#crashed.add(transport);
     this.running.delete(id);
     this.clock.release(id);
     this.clock.release(ALARMS + id);
