@@ -24,6 +24,7 @@ const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
 /** The documented limits that a run may meet. A campaign counts them among its rare paths. */
 export type Limit =
   | "a member loses its data, and reaches no peer at its next start"
+  | "a leader's disk fails, and its files are slow to close"
   | "members without a digest differ unnoticed"
   | "a source or a joiner gets the leader's state during a resync"
   | "a member forgets a command that the others have skipped"

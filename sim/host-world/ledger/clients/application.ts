@@ -30,6 +30,8 @@ interface Run {
   job?: { readonly signal: AbortSignal; readonly token: number; deposedAt?: number; hasEnded: boolean };
   /** The latest term that the member has led, and the last index at which a command had run by its beginning. */
   led?: { readonly term: number; readonly index: number };
+  /** Since when, in ms, the member has not led. */
+  followsSince?: number | undefined;
   /** From when, in ms, the member is cut off from all others, and no message in flight can confirm its lead. */
   aloneSince?: number | undefined;
   /** Whether the member was sound when its program began to stop it. */
@@ -77,12 +79,12 @@ export class Application {
     for (const run of this.#runs) {
       const { host, job, oracle, replica } = run;
       const { isLeader, term } = replica.node;
+      run.followsSince = isLeader ? undefined : (run.followsSince ?? milliseconds);
       if (job !== undefined && (!isLeader || term !== job.token)) job.deposedAt ??= milliseconds;
-      const isDeposed = this.#isLongAgo(host, job?.deposedAt ?? milliseconds);
-      if (isDeposed && job?.signal.aborted === false)
-        this.#violate(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
-      if (isDeposed && !isLeader && [...run.sending].some(({ aborted }) => !aborted))
-        this.#violate(run, "outbox", "goes on with a send after its term");
+      if (job?.signal.aborted === false && this.#isLongAgo(host, job.deposedAt ?? milliseconds))
+        this.#outlasts(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
+      if (this.#isLongAgo(host, run.followsSince ?? milliseconds) && [...run.sending].some(({ aborted }) => !aborted))
+        this.#outlasts(run, "outbox", "goes on with a send after its term");
       if (!isLeader) continue;
       if (run.led?.term !== term) run.led = { term, index: oracle.lastIndex };
       const isPeer = ({ id }: LedgerHost) => id !== host.id && (replica.node.roles(id) & 1) !== 0;
@@ -91,6 +93,13 @@ export class Application {
       if (!isAlone) run.aloneSince = undefined;
       else run.aloneSince ??= Math.max(milliseconds, ...peers.map(({ id }) => network.lastArrival(id, host.id)));
     }
+  }
+
+  /** Reports work that outlasts its term. A node tells its replica of a failure only once its files are closed. */
+  #outlasts(run: Run, rule: string, deed: string): void {
+    const { node, operations } = run.replica;
+    if (node.status.running || operations.hasStopped) this.#violate(run, rule, deed);
+    else if (run.isAlive()) run.oracle.meet("a leader's disk fails, and its files are slow to close");
   }
 
   /** The job of `whileLeader`. It checks that it has all commands of earlier terms, and takes a moment to end. */

@@ -54,7 +54,7 @@ export class Members {
     host.retire();
   }
 
-  /** Adds a member. A start that succeeds counts as the end of the change, unless an error has said otherwise. */
+  /** Adds a member. A first start that succeeds counts as the end of the change, unless an error has said otherwise. */
   async #add(task: Task, replaced?: LedgerHost): Promise<void> {
     const { world } = task;
     // A durable store has outlived the code that wrote it, so the new member's code may compute the old log otherwise.
@@ -66,6 +66,12 @@ export class Members {
     host.boot();
     await task.until(`member ${host.id} to join`, () => host.hasJoined);
     if (replaced && host.told.some((text) => text.includes("has not replaced"))) await this.#remove(task, replaced);
+    // A later start needs no leader. Until the replacement is committed, a second loss would cost the majority.
+    else if (replaced && !host.isNew)
+      await task.until(`the replacement of member ${replaced.id}`, () => {
+        const configuration = world.leader()?.node.configuration();
+        return configuration !== undefined && !configuration.pending && !configuration.joint;
+      });
   }
 
   /** Removes a member: it leaves by itself, or the leader removes it. */

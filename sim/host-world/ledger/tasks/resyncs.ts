@@ -81,13 +81,13 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
 
 /**
  * Runs `metalraft resync`.
- * @returns whether the order was given
+ * @returns the order's number; 0 if it was not given
  */
-export async function order({ world }: Task, source: LedgerHost, through: LedgerHost): Promise<boolean> {
+export async function order({ world }: Task, source: LedgerHost, through: LedgerHost): Promise<number> {
   const outcome = await world.within(REQUEST_MS, async () => through.up?.operations.resync(source.id, REQUEST_MS));
-  const isGiven = outcome.kind === "ok" && outcome.value !== undefined;
-  if (isGiven) world.log(`a resync from member ${source.id} is ordered through member ${through.id}`);
-  return isGiven;
+  if (outcome.kind !== "ok" || outcome.value === undefined) return 0;
+  world.log(`a resync from member ${source.id} is ordered through member ${through.id}`);
+  return outcome.value.number;
 }
 
 /** The source of the resync that all these members have completed; undefined if there is none. */
@@ -104,11 +104,14 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
 async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost> {
   const { random, world } = task;
   const isFit = (host: LedgerHost) => host.state === "member" && (host !== unfit || task.joined.length === 1);
+  const wasStable = world.operator.watchMembers();
   let source = preferred as LedgerHost;
+  let number = 0;
   await task.until("a member to take the order of a resync", async () => {
     await tend(task);
     source = preferred !== undefined && isFit(preferred) ? preferred : random.pick(task.joined.filter(isFit));
-    return order(task, source, task.pickMember());
+    number = await order(task, source, task.pickMember());
+    return number > 0;
   });
   if (random.oneIn(5)) source.stayDown(REQUEST_MS);
   // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
@@ -116,14 +119,15 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   // A source whose migration has failed waits for the state of the members that wait for it.
   const isStuck = () => source.told.at(-1)?.includes("migrate()");
   const isUseless = () => (source.up ? source.up.unreadyReason?.includes("previous") : reorders || isStuck());
-  // If the order could be neither stored nor passed on, `metalraft resync` says that no member has heard of it.
-  const isUnheard = ({ up }: LedgerHost) => up !== undefined && up.operations.parts.record.facts.resync === undefined;
+  // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
+  const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
+  const isDone = () => completedSource(world.members) !== undefined && !world.members.some(isUnheard);
   await task.until("the end of a resync", async () => {
     await tend(task);
-    const isLost = mayLoseWrites(world.settings) && world.members.every(isUnheard);
-    return completedSource(world.members) !== undefined || isUseless() || isLost;
+    const isLost = (mayLoseWrites(world.settings) || !wasStable()) && world.members.every(isUnheard);
+    return isDone() || isUseless() || isLost;
   });
-  return completedSource(world.members) === undefined ? resync(task, undefined, unfit) : source;
+  return isDone() ? source : resync(task, undefined, unfit);
 }
 
 /**
