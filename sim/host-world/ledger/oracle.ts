@@ -25,6 +25,7 @@ const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
 export type Limit =
   | "a member loses its data, and reaches no peer at its next start"
   | "a leader's disk fails, and its files are slow to close"
+  | "a resync loses its source while a member needs the leader's snapshot"
   | "members without a digest differ unnoticed"
   | "a source or a joiner gets the leader's state during a resync"
   | "a member forgets a command that the others have skipped"

@@ -154,8 +154,18 @@ async function awaitNotice(task: Task, kind: string | undefined, limit: () => Li
   return areEqual === true;
 }
 
-/** Restarts a member that asks for it. Now and then the leader compares the states, as it does every 30 s. */
+/** Restarts a member that needs it. Now and then the leader compares the states, as it does every 30 s. */
 async function tend({ random, world }: Task): Promise<void> {
   for (const host of world.members) if (host.up?.unreadyReason?.includes("serves no calls")) host.stop();
+  for (const host of world.members.filter((each) => awaitsLostSource(each, world.hosts))) {
+    world.oracle.meet("a resync loses its source while a member needs the leader's snapshot");
+    host.end("kill");
+  }
   if (random.oneIn(10)) await world.within(REQUEST_MS, async () => world.leader()?.node.compareStates());
+}
+
+/** Whether a member reports a slow snapshot while it waits for the lost source of a resync. */
+function awaitsLostSource({ told, up }: LedgerHost, hosts: readonly LedgerHost[]): boolean {
+  if (told.at(-1) !== "snapshot-progress" || up === undefined || up.operations.standing.name === "sound") return false;
+  return hosts.some(({ id, isLost }) => isLost && id === up.operations.parts.record.facts.resync?.from);
 }
