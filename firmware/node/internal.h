@@ -66,7 +66,7 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
 /* room.c */
 
-/* The bytes of entries that a log should have room for. A smaller one gets a warning. */
+/* The bytes of entries that a new log must have room for. */
 uint32_t mr_room_minimum(const metalraft_plan *plan);
 /*
  * Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes

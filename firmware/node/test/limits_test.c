@@ -8,7 +8,9 @@
 #include "bytes.h"
 #include "story.h"
 
-/* The smallest partitions that docs/guide/porting.md recommends, and the smallest in which the store's log opens. */
+/*
+ * The smallest partitions of docs/guide/porting.md, and the smallest in which older firmware has begun the store's log.
+ */
 enum { STORE_SECTORS = 14, SLOTS_SECTORS = 23, OLD_SECTORS = 10 };
 /* With a key of one byte. */
 enum { LONGEST_VALUE = 1283, KEY_OVERHEAD = 15 };
@@ -56,22 +58,6 @@ static void expect_no_start(uint32_t id, uint32_t sectors, const char *reason) {
   cluster_allow_failure(0);
 }
 
-static uint32_t warnings;
-
-static void count_warning(uint32_t id, const char *line) {
-  (void)id;
-  warnings += strstr(line, "partition is small") != NULL;
-}
-
-static void expect_warning_below(uint32_t sectors) {
-  cluster_log_to(count_warning);
-  for (uint32_t size = sectors - 1; size <= sectors; size++) {
-    cluster_start(1, 0, size);
-    EXPECT(warnings == 1);
-    cluster_remove(1);
-  }
-}
-
 /* Board 1 takes as many writes at once as it can. Board 3 misses some, and all lose their power now and then. */
 static void live_long(void) {
   for (uint32_t round = 1; round <= 300; round++) {
@@ -88,7 +74,7 @@ static void live_long(void) {
 }
 
 static void smallest_partition(void) {
-  expect_warning_below(STORE_SECTORS);
+  expect_no_start(1, STORE_SECTORS - 1, "too small");
   start_three(STORE_SECTORS);
   const uint32_t rest = MR_KV_BYTES - 3 * LONGEST_VALUE - 4 * KEY_OVERHEAD;
   EXPECT(put(1, "b", LONGEST_VALUE) == MR_KV_APPLIED && put(2, "c", LONGEST_VALUE) == MR_KV_APPLIED &&
@@ -100,7 +86,7 @@ static void smallest_partition(void) {
 
 static void smallest_with_slots(void) {
   story_use_files();
-  expect_warning_below(SLOTS_SECTORS);
+  expect_no_start(1, SLOTS_SECTORS - 1, "too small");
   for (uint32_t id = 1; id <= 3; id++) story_flash(id, LARGE);
   start_three(SLOTS_SECTORS);
   for (uint32_t i = 0; i < 2000; i++) EXPECT(story_says(1 + i % 3, "add 1", "ok"));
@@ -111,8 +97,11 @@ static void smallest_with_slots(void) {
 static void old_partition(void) {
   uint8_t entry[METALRAFT_ENTRY_SIZE] = {[METALRAFT_ENTRY_OFFSET_KIND] = METALRAFT_ENTRY_KIND_NOOP};
   mr_flash_log *log = &cluster_board(1)->log;
-  expect_no_start(1, OLD_SECTORS - 1, "too small");
-  for (uint32_t id = 1; id <= 3; id++) cluster_start(id, 0, OLD_SECTORS);
+  for (uint32_t id = 1; id <= 3; id++) {
+    expect_no_start(id, OLD_SECTORS, "too small");
+    EXPECT(mr_flash_log_hard_state(&cluster_board(id)->log, 0, 0) == MR_FLASH_OK);
+    cluster_restart(id);
+  }
   EXPECT(story_says(1, "create a:1", "ok"));
   AWAIT(put(1, "a", 100) == MR_KV_APPLIED && log->state.snapshot_index > 0);
   mr_put_u64(entry, log->state.term);
@@ -128,7 +117,7 @@ static void old_partition(void) {
  */
 static void released_partition(void) {
   FILE *file = fopen("tests/firmware/small-log-1.1.0.flash", "rb");
-  cluster_start(1, 0, OLD_SECTORS);
+  expect_no_start(1, OLD_SECTORS, "too small");
   const nor_model *flash = cluster_board(1)->platform->flash->context;
   EXPECT(file != NULL && fread(flash->cells, flash->device.sector_size, OLD_SECTORS, file) == OLD_SECTORS);
   fclose(file);
@@ -262,7 +251,7 @@ static void date_set_back(void) {
 const story stories[] = {
     {"keep a full store with the longest writes in the smallest partition", smallest_partition},
     {"keep a large machine in the smallest partition with slots", smallest_with_slots},
-    {"begin a smaller log, and go on after older firmware has filled it", old_partition},
+    {"go on with a smaller log that older firmware has begun and filled", old_partition},
     {"open the small log with which 1.1.0 has stopped", released_partition},
     {"join after 600 commands", join_late},
     {"join a log that is longer than their partition", join_without_members},
