@@ -372,6 +372,7 @@ export class GroupHost<Result> {
     this.#scrubber.stop();
     const stopped = await Promise.allSettled([...this.#groups.values()].map(({ node }) => node.close(options)));
     await this.#states.settled();
+    await this.#stores.idle();
     const failed = stopped.filter((result) => result.status === "rejected");
     await closeAll([
       ...failed.map(

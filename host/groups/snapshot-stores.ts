@@ -1,7 +1,7 @@
 /**
  * Which snapshots belong to which group. A snapshot does not name its group, so a store counts as a group's once that
- * group has started on it. A new group may start from snapshots, unless they seem to be another group's, or a removal
- * has left them. A removal that does not know the store notes that in an empty file beside the log.
+ * group has started on it. A new group may start from snapshots, unless they are another group's, or a removal has
+ * left them. A removal that does not know the store notes that in an empty file beside the log.
  */
 
 import { warn } from "../base/warning.js";
@@ -9,6 +9,7 @@ import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { StorageError } from "../traits/storage.js";
 import type { GroupStates } from "./states.js";
+import { StoreRecords } from "./store-records.js";
 import type { GroupWal } from "./wal/wal.js";
 
 export class SnapshotStores {
@@ -16,11 +17,14 @@ export class SnapshotStores {
   readonly #stores = new Map<number, SnapshotStore | undefined>();
   /** The inverse of `#stores`, by {@link identityOf}. */
   readonly #owners = new Map<unknown, number>();
+  readonly #records: StoreRecords;
 
   constructor(
     private readonly wal: GroupWal,
     private readonly states: GroupStates,
-  ) {}
+  ) {
+    this.#records = new StoreRecords(wal);
+  }
 
   of(group: number): SnapshotStore | undefined {
     return this.#stores.get(group);
@@ -36,6 +40,12 @@ export class SnapshotStores {
     this.forget(group);
     this.#stores.set(group, store);
     this.#owners.set(identityOf(store), group);
+    this.#records.setOwner(store, group);
+  }
+
+  /** Resolves when what `assign` and `empty` have recorded is written. */
+  idle(): Promise<void> {
+    return this.#records.idle();
   }
 
   forget(group: number): void {
@@ -85,14 +95,9 @@ export class SnapshotStores {
     store.reserve?.();
     try {
       const stored = await store.open();
-      const [other] = this.#mayOwn(group, store, stored) ? [] : this.#possibleOwners(stored);
-      if (other !== undefined) {
-        throw new StorageError(
-          `the snapshots in ${store.place} do not fit group ${group}, and may be those of group ${other}. Add that ` +
-            "group first, to show that it has a store of its own, or delete the files yourself",
-        );
-      }
+      this.#expectNoEarlierOwner(group, store, stored);
       for (const index of stored.toReversed()) await store.remove(index);
+      if (this.#records.ownerOf(store) === group) this.#records.setOwner(store, undefined);
     } finally {
       await store.close();
     }
@@ -102,22 +107,21 @@ export class SnapshotStores {
   /** Refuses the snapshots that a new group finds in its store, or warns that it starts from them. */
   #checkInitial(group: number, store: SnapshotStore, stored: readonly number[]): void {
     this.expectOwn(group, store);
+    this.#expectNoEarlierOwner(group, store, stored);
     const found = `group ${group} is new on this host, but ${store.place} has snapshots`;
     const hint = `If a removed group left them, call remove(${group}, { snapshots })`;
     if (this.#hasLeftovers(group)) throw new StorageError(`${found}. ${hint}`);
-    const [other] = this.#possibleOwners(stored);
-    if (other !== undefined) {
-      throw new StorageError(
-        `${found}, which may be those of group ${other}. Add that group first, and give each a store of its own`,
-      );
-    }
     warn("snapshots-without-log", `${found}, and the group starts from them. ${hint}`);
   }
 
-  /** The groups that are not added yet, and whose logs could continue one of these snapshots. */
-  #possibleOwners(stored: readonly number[]): number[] {
-    const isUnknown = (group: number) => this.states.of(group) === "closed" && !this.#stores.has(group);
-    return this.wal.groups.filter((group) => isUnknown(group) && this.#continues(group, stored));
+  /** Refuses the snapshots of a group that used this store before a restart, and is not added yet. */
+  #expectNoEarlierOwner(group: number, store: SnapshotStore, stored: readonly number[]): void {
+    const owner = this.#records.ownerOf(store) ?? group;
+    if (owner === group || this.of(owner) !== undefined || !this.#continues(owner, stored)) return;
+    throw new StorageError(
+      `${store.place} has the snapshots of group ${owner}: give group ${group} a store of its own. If group ${owner} ` +
+        "has moved to another directory, add it first",
+    );
   }
 
   /** Whether a removal of this group may have left snapshots. */
@@ -134,16 +138,11 @@ export class SnapshotStores {
     await fileSystem.syncFolder(directory);
   }
 
-  #mayOwn(group: number, store: SnapshotStore, stored: readonly number[]): boolean {
-    if (this.#ownerOf(store) === group) return true;
-    if (this.of(group) instanceof DiskSnapshotStore) return false;
-    return this.wal.expectWritable().isDamaged(group) || this.#continues(group, stored) || this.#hasLeftovers(group);
-  }
-
   /** Whether a group's log could continue one of these snapshots. */
   #continues(group: number, stored: readonly number[]): boolean {
-    const { compacted, last } = this.wal.expectWritable().state(group);
-    return stored.some((index) => compacted <= index && index <= last);
+    const log = this.wal.expectWritable();
+    const { compacted, last } = log.state(group);
+    return stored.some((index) => log.isDamaged(group) || (compacted <= index && index <= last));
   }
 
   #hasLog(group: number): boolean {

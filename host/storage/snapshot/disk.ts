@@ -75,6 +75,15 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.prefetcher = new Prefetcher(inner);
   }
 
+  /**
+   * The directory's full path, if it is on the disk of this machine or on the given file system.
+   * @internal
+   */
+  pathOn(fileSystem: FileSystem): string | undefined {
+    const path = this.path ?? resolve(this.directory);
+    return [0, idOf(fileSystem)].some((id) => this.identity === `${id}:${path}`) ? path : undefined;
+  }
+
   reserve(): void {
     if (this.path === undefined) return;
     if (reserved.has(this.path)) {

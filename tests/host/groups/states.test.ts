@@ -4,6 +4,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { succeeds } from "../../../host/base/runtime.js";
 import type { GroupState } from "../../../host/groups/states.js";
 import { DiskSnapshotStore } from "../../../host/index.js";
+import type { LoadedSnapshot } from "../../../host/storage/snapshot/store.js";
 import { text } from "../../support/memory-cluster.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 import { GroupCluster, MEMBERS, snapshotsOf } from "./group-hosts.js";
@@ -31,6 +32,18 @@ async function fill(group = 1): Promise<void> {
     await cluster.write(1, group, command);
     await node.snapshot();
   }
+}
+
+async function newestSnapshot(): Promise<LoadedSnapshot> {
+  const { snapshots } = store();
+  const [newest = 0] = await snapshots.open();
+  return snapshots.load(newest);
+}
+
+async function save(snapshot: LoadedSnapshot, group: number): Promise<void> {
+  const writer = store(group).snapshots.begin(snapshot);
+  await writer.write(snapshot.image);
+  await writer.commit();
 }
 
 beforeEach(async () => {
@@ -127,15 +140,11 @@ test("a new group refuses the snapshots that a removal has left, and its hint le
 });
 
 test("a group starts from a saved snapshot after a complete removal, with a warning", async () => {
-  const { snapshots } = store();
-  const [newest = 0] = await snapshots.open();
-  const saved = await snapshots.load(newest);
+  const saved = await newestSnapshot();
   await restart();
   await host().remove(1);
   await CALLS.remove();
-  const writer = store().snapshots.begin(saved);
-  await writer.write(saved.image);
-  await writer.commit();
+  await save(saved, 1);
   const warn = vi.spyOn(process, "emitWarning").mockReturnValueOnce();
   expect(await commands()).toEqual(["a", "b"]);
   expect(warn.mock.lastCall?.[1]).toMatchObject({ code: "snapshots-without-log" });
@@ -155,6 +164,10 @@ test("directories of one name on two file systems are two stores", async () => {
     snapshots: new DiskSnapshotStore({ directory: "/snapshots/1", fileSystem: new FaultyDisk().mount() }),
   });
   expect(host().groups).toEqual([1, 2]);
+  for (const command of ["a", "b"]) await cluster.write(1, 2, command);
+  await restart();
+  await CALLS.remove();
+  expect(snapshotFiles()).toEqual([]);
 });
 
 test.each(["running", "closed", "not added since a restart"] as const)(
@@ -170,12 +183,46 @@ test.each(["running", "closed", "not added since a restart"] as const)(
 );
 
 test.each([true, false])("a group with a log does not delete another's snapshots (added: %s)", async (isAdded) => {
-  const node = await add(2);
-  await cluster.soon(() => node.isLeader);
+  await fill(2);
   await restart();
   if (isAdded) await add(2).then(() => cluster.write(1, 2, "c"));
-  await expect(host().remove(2, store(1))).rejects.toThrow("may be those of group 1");
-  expect(snapshotFiles()).toHaveLength(2);
+  await expect(host().remove(2, store(1))).rejects.toThrow("has the snapshots of group 1");
+  await host().remove(2);
+  await expect(host().remove(2, store(1))).rejects.toThrow("has the snapshots of group 1");
+  expect(await store(1).snapshots.open()).toHaveLength(2);
+});
+
+describe("snapshots without a log, which would fit a group that is not added yet,", () => {
+  beforeEach(async () => {
+    await save(await newestSnapshot(), 2);
+    await restart();
+  });
+
+  test("are deleted by a removal", async () => {
+    await host().remove(2, store(2));
+    expect(await store(2).snapshots.open()).toEqual([]);
+  });
+
+  test("start a new group", async () => {
+    vi.spyOn(process, "emitWarning").mockReturnValueOnce();
+    await add(2);
+    expect(cluster.member(1).machines.get(2)?.applied).toEqual(["a", "b"]);
+  });
+});
+
+test("a directory is free once its group has started on another", async () => {
+  await save(await newestSnapshot(), 3);
+  await restart();
+  await add(1, store(3));
+  await host().remove(2, store(1));
+  expect(await store(1).snapshots.open()).toEqual([]);
+});
+
+test("a removal deletes the record of its store", async () => {
+  const records = () => [...cluster.disk(1).names.keys()].filter((name) => name.includes("snapshot-owners/"));
+  expect(records()).toHaveLength(1);
+  await CALLS.remove().then(CALLS.stop);
+  expect(records()).toEqual([]);
 });
 
 test("a closed group does not delete the snapshots of one that has taken its empty store", async () => {
