@@ -68,7 +68,8 @@ static int matches(mr_node *node, mr_hello *hello) {
   hello->is_reported = 1;
   if (hello->has_same_machine) {
     const int has_same_ids = mr_origins_have_same_ids(node->log.origin, hello->origin);
-    mr_node_log(node, "node %lu is refused: it was created %s this node. Erase the log of the one that does not belong here",
+    mr_node_log(node,
+                "node %lu is refused: it was created %s this node. Erase the log of the one that does not belong here",
                 (unsigned long)hello->id, has_same_ids ? "apart from" : "with other members than");
   } else {
     mr_node_log(node, "node %lu is refused: it runs another machine than this node's, \"%s\"", (unsigned long)hello->id,

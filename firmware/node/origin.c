@@ -131,8 +131,8 @@ int mr_origin_is_tentative(uint32_t origin) { return identity_of(origin) != 0 &&
 int mr_origin_may_campaign(mr_node *node) {
   if (node->log.state.last != 0 || identity_of_members(node, 1) == 0) return 1;
   if (++node->withheld_votes == REPORT_AFTER) {
-    mr_node_log(node, "this node's log is empty, and another member's is that of an existing cluster: it waits for that cluster's "
-                      "leader. To create a new one, erase the logs of all members");
+    mr_node_log(node, "this node's log is empty, and another member's is that of an existing cluster: it waits for "
+                      "that cluster's leader. To create a new one, erase the logs of all members");
   }
   return 0;
 }

@@ -56,8 +56,8 @@ const char *mr_status_text(int32_t status) {
     case METALRAFT_STATUS_BAD_ARGUMENT:
       return "the address cannot be used";
     case MR_STATUS_FOUNDED_APART:
-      return "this node was created with other members than its settings name, or they have left: to keep its data, name only those "
-             "that `members` shows; otherwise erase its log";
+      return "this node was created with other members than its settings name, or they have left: to keep its data, "
+             "name only those that `members` shows; otherwise erase its log";
     case MR_STATUS_NO_RESPONSE:
       return "no member responds: check the address, the cluster's id and the key";
     case MR_STATUS_OTHER_MACHINE:

@@ -126,7 +126,8 @@ static uint32_t stack_for(const mr_wasm_file *file) {
 
 /* Replaces the open module. The new one has its initial state. */
 static int32_t open_module(mr_wasm_machine *wasm, const mr_wasm_file *file) {
-  const mr_instance_options options = {file->module.bytes, file->module.length, file->version.sha256, stack_for(file), 0};
+  const mr_instance_options options = {file->module.bytes, file->module.length, file->version.sha256,
+                                       stack_for(file), 0};
   mr_instance_close(&wasm->instance);
   wasm->running = file;
   write_name(wasm->name, file);

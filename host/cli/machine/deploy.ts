@@ -102,7 +102,8 @@ async function build(source: string, { client, flags, project, warn }: BuildCont
   const isFast = pool?.engine === "fast" || pool?.engine === "hybrid";
   const endangersBoards = isFast && stackRequestOf(next) > stackRequestOf(running);
   if (!(endangersState || endangersBoards) || flags.yes) return bytes;
-  const danger = `This version may ${endangersState ? "lose or damage stored values" : "stop boards with older firmware"}`;
+  const harm = endangersState ? "lose or damage stored values" : "stop boards with older firmware";
+  const danger = `This version may ${harm}`;
   const answer = await askLine(`${danger}. Deploy it? [y/N] `, `${danger.toLowerCase()}, so confirm it with --yes`);
   if (!/^y(es)?$/i.test(answer.trim())) throw new UsageError("nothing was deployed");
   return bytes;

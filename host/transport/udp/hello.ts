@@ -48,12 +48,12 @@ const SILENT_AFTER = 8;
 const REPORT_AFTER = 8;
 
 const FOUNDED_APART =
-  "it was created apart from this node. Stop the one that does not belong here. To use it again, empty its data directory " +
-  "or erase its log, and add it under a new id";
+  "it was created apart from this node. Stop the one that does not belong here. To use it again, empty its data " +
+  "directory or erase its log, and add it under a new id";
 
 const WAITS_FOR_LEADER =
-  "this node's log is empty, and another member's is that of an existing cluster: it waits for that cluster's leader. To create a " +
-  "new one, empty the data directories and erase the logs of all members";
+  "this node's log is empty, and another member's is that of an existing cluster: it waits for that cluster's " +
+  "leader. To create a new one, empty the data directories and erase the logs of all members";
 
 export interface HellosOptions {
   readonly id: NodeId;

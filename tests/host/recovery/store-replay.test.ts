@@ -116,7 +116,7 @@ async function serve(data: string) {
 
 const recovery = (data: string) => ["recover", "--data", data, "--members", "1=127.0.0.1:8201,http=127.0.0.1:8101"];
 
-test("a node that lagged continues above all revisions of the old cluster, whose watchers must list again", async () => {
+test("a lagging node continues above all revisions of the old cluster, whose watchers must list again", async () => {
   const [data, lagging] = [temporaryDirectory(), join(temporaryDirectory(), "data")];
   const first = await serve(data);
   await first.write("in-snapshot");

@@ -256,7 +256,7 @@ it.each([
   expect(await deploy([first], { data })).toBe(SEEDED);
 });
 
-it("a function migrate among the pending versions runs once, although the scripts take several transactions", async () => {
+it("a pending function migrate runs once, although the scripts take several transactions", async () => {
   const data = temporaryDirectory();
   await deploy([seed()], { data });
   const migrate = (db: Database) => void db.exec("UPDATE notes SET text = text || '!'");
