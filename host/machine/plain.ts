@@ -26,6 +26,13 @@ import { checkState, decodeState, encodeState } from "./state-codec.js";
 const PIECE_BYTES = 256 << 10;
 /** The characters of a text that one word of a state's hash covers. */
 const BYTES_PER_WORD = 2;
+/** The `openStore` functions that `defineMachine` has made. A copy of a machine may have another. */
+const plainOpeners = new WeakSet<Machine["openStore"]>();
+
+/** Whether a machine's snapshots are known to have the format of state-codec.ts. */
+export function hasPlainStore({ openStore }: Machine): boolean {
+  return plainOpeners.has(openStore);
+}
 
 type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
 
@@ -99,6 +106,7 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
     initial,
     openStore: ({ notice, slicer }) => new PlainStore(initial(), subject, slicer, notice && new HeapMonitor(notice)),
   };
+  plainOpeners.add(machine.openStore);
   if (definition.migrate === undefined) return machine;
   return {
     ...machine,

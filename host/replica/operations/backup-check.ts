@@ -5,20 +5,27 @@
  *   label | configuration | frame of the head | frames of the keys, if any, up to an empty one | state
  *
  * A plain state consists of frames, and a SQLite database names its length. Two cuts do not show: one exactly between
- * two frames of a plain state, and one in the snapshot of another durable store.
+ * two frames of a plain state, and one in the snapshot of another store, which may have any format.
  */
 
 import { FieldReader } from "../../base/bytes.js";
 import { decodeData } from "../../machine/codec.js";
+import type { Machine } from "../../machine/machine.js";
+import { hasPlainStore } from "../../machine/plain.js";
 import { decodeLabel, incompleteBackup, SQLITE_MAGIC } from "../../member/backup-label.js";
 import { splitImage } from "../../storage/snapshot/image.js";
 import type { BackupContents } from "../parts.js";
 
 /** The offsets of the big-endian fields in the header of a SQLite database. */
 const SqliteHeader = { pageBytes: 16, pages: 28, size: 100 } as const;
+/** The CBOR major types of an array, a map and a tag. */
+const CONTAINER_TYPES = [4, 5, 6];
 
-/** Reads a replica's backup to its end. Throws a StorageError if it is damaged or incomplete. */
-export function checkReplicaBackup(backup: BackupContents): void {
+/**
+ * Reads a replica's backup to its end. Throws a StorageError if it is damaged or incomplete.
+ * @param machine without it, only a state's first bytes show whether it is plain, so a cut within those passes
+ */
+export function checkReplicaBackup(backup: BackupContents, machine?: Machine): void {
   const start: Uint8Array = backup.pieces().next().value ?? new Uint8Array(0);
   const label = decodeLabel(start, backup.name);
   const image = label && splitImage(start.subarray(label.bytes));
@@ -28,11 +35,22 @@ export function checkReplicaBackup(backup: BackupContents): void {
   const head = decodeData(cursor.read(cursor.u32())) as { readonly deduplication?: boolean };
   if (head.deduplication) for (let length = cursor.u32(); length > 0; length = cursor.u32()) cursor.skip(length);
   const stateBytes = cursor.left;
-  if (stateBytes === 0) throw incompleteBackup(backup.name);
-  if (!label.isDurable) while (cursor.left > 0) cursor.skip(cursor.u32());
-  else if (stateBytes < databaseBytes(cursor.read(Math.min(stateBytes, SqliteHeader.size))))
-    throw incompleteBackup(backup.name);
+  if (label.isDurable) {
+    if (stateBytes < databaseBytes(cursor.read(Math.min(stateBytes, SqliteHeader.size))))
+      throw incompleteBackup(backup.name);
+  } else skipPlainState(cursor, machine && hasPlainStore(machine));
   cursor.skip(cursor.left);
+}
+
+/** Skips the frames of a state if it is plain. The first frame of such a state is the CBOR of `[0, container]`. */
+function skipPlainState(cursor: Cursor, isPlain: boolean | undefined): void {
+  const prefixBytes = 3;
+  if (!(isPlain ?? cursor.left >= 4 + prefixBytes)) return;
+  const rest = cursor.u32() - prefixBytes;
+  const [pair, id, container = 0] = cursor.read(prefixBytes);
+  if (rest < 0 || pair !== 0x82 || id !== 0 || !CONTAINER_TYPES.includes(container >> 5)) return;
+  cursor.skip(rest);
+  while (cursor.left > 0) cursor.skip(cursor.u32());
 }
 
 /** The minimum length of a SQLite database that begins with these bytes; 0 if they begin something else. */

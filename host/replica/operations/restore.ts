@@ -45,7 +45,7 @@ export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promi
   if (record.hasRun || (await lastIndexOf(parts)) > (restoredIndex ?? 0)) return skipRestore(parts, restore);
   const backup = restore();
   try {
-    checkReplicaBackup(backup);
+    checkReplicaBackup(backup, machine);
     await write(parts, backup, machine);
   } finally {
     backup.close();

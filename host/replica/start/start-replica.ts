@@ -90,7 +90,7 @@ function prepareRestore(file: string, machine: Machine, directory: string | unde
   if (directory === undefined || kindsIn(directory, new NodeFileSystem()).length > 0) return open;
   const backup = open();
   try {
-    checkReplicaBackup(backup);
+    checkReplicaBackup(backup, machine);
   } finally {
     backup.close();
   }

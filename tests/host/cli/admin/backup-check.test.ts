@@ -11,6 +11,7 @@ import { TIMEOUT_HEADER } from "../../../../host/client/headers.js";
 import { defineDurableMachine, sqliteStore, startReplica } from "../../../../host/index.js";
 import { streamOf } from "../../../../host/machine/byte-stream.js";
 import { writeBackup } from "../../../../host/member/backup-file.js";
+import { checkReplicaBackup } from "../../../../host/replica/operations/backup-check.js";
 import { serveReplica, startServer } from "../../../../host/server/index.js";
 import type { SnapshotFile } from "../../../../host/storage/snapshot/file.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
@@ -87,8 +88,9 @@ describe.each<Kind>(["server", "plain", "SQLite", "durable"])("a backup of the k
   test("is refused if it was cut at any byte before it got its checksums", async ({ skip }) => {
     if (kind === "SQLite") skip(...WITHOUT_SQLITE);
     const { body } = await streamFrom(kind, "value");
+    const checkFile = kind === "plain" ? (file: SnapshotFile) => checkReplicaBackup(file, journal) : checkBackup;
     const check = (bytes: number) =>
-      checkBackup({
+      checkFile({
         name: "file",
         info: { bytes },
         pieces: () => [body.subarray(0, bytes)].values(),
@@ -105,6 +107,31 @@ describe.each<Kind>(["server", "plain", "SQLite", "durable"])("a backup of the k
     else await expect(startReplica(machineOf(kind), { data, restore: file })).rejects.toThrow("cut short");
     expect(existsSync(data)).toBe(false);
   });
+});
+
+test.each([
+  { format: "JSON", bytes: [...Buffer.from('{"lines":[]}')] },
+  { format: "two counters", bytes: [200, 0, 0, 0, 0x82, 0, 0, 0] },
+  { format: "one byte", bytes: [7] },
+  { format: "no bytes", bytes: [] },
+])("the backup of a hand-written store in memory is accepted: $format", async ({ bytes }) => {
+  const restored: number[] = [];
+  const machine: typeof journal = {
+    ...journal,
+    openStore: async (environment) => ({
+      state: (await journal.openStore(environment)).state,
+      snapshot: () => streamOf([Uint8Array.from(bytes)]),
+      async restore(pieces) {
+        for await (const piece of pieces) restored.push(...piece);
+      },
+    }),
+  };
+  const file = join(temporaryDirectory(), "file");
+  const replica = await startReplica(machine, { data: temporaryDirectory() });
+  await replica.backup(file).finally(() => replica.stop());
+  expect(await responseOf(["inspect", file])).toContain("correct");
+  await (await startReplica(machine, { data: temporaryDirectory(), restore: file })).stop();
+  expect(restored).toEqual(bytes);
 });
 
 test("a replica tells other HTTP clients the length of the file", async () => {
