@@ -7,6 +7,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
+import { fullPath } from "../../base/full-path.js";
 import type { DirectoryLock, FileSystem, OpenHints, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
 import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
@@ -106,8 +107,7 @@ export class NodeFileSystem implements FileSystem {
   private locate(name: string): string {
     if (path.isAbsolute(name)) return name;
     this.base ??= process.cwd();
-    // Except on Windows, "link/.." is the parent of the link's target, so it must not be normalized away.
-    return name.includes("/..") && !isWindows() ? `${this.base}/${name}` : path.resolve(this.base, name);
+    return fullPath(name, this.base);
   }
 }
 

@@ -5,9 +5,9 @@
 
 import type { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
-import { resolve } from "node:path";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { fullPath } from "../../base/full-path.js";
 import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
@@ -163,7 +163,7 @@ export class Credentials implements CredentialSource {
 
 /** Makes a file's name independent of the working directory, which the program may change before a renewal. */
 function locate(pemOrFile: string): string {
-  return isPem(pemOrFile) ? pemOrFile : resolve(pemOrFile);
+  return isPem(pemOrFile) ? pemOrFile : fullPath(pemOrFile);
 }
 
 /** The names for messages, which must never show PEM: a key may be in any field. */

@@ -1,9 +1,11 @@
 /** Files with certificates and keys: valid sets, and the errors for all others. */
 
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
-import { readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { basename, dirname, relative } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { Credentials } from "../../../host/transport/tls/credentials.js";
 import { KeyFile } from "../../../host/transport/udp/aead/keys.js";
 import { TestAuthority } from "./certificates.js";
 
@@ -88,6 +90,27 @@ test("loads a renewed certificate once it is valid, and reports the wait once", 
   vi.setSystemTime(now);
   vi.advanceTimersByTime(10_000);
   expect(notices).toEqual([expect.stringContaining("is valid from"), expect.stringContaining("use the new files")]);
+});
+
+test.skipIf(process.platform === "win32").each(["absolute", "relative"])("renews through link/.. (%s)", (kind) => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const authority = new TestAuthority();
+  const { ca, cert, key } = authority.files(1);
+  const directory = dirname(cert);
+  const link = `${directory}/release/current`;
+  mkdirSync(dirname(link));
+  symlinkSync(dirname(link), link);
+  const detour = `${kind === "absolute" ? link : relative(".", link)}/..`;
+  writeFileSync(`${directory}/datagrams`, "01".repeat(32));
+  utimesSync(`${directory}/datagrams`, 1000, 1000);
+  const credentials = new Credentials({ ca, cert: `${detour}/${basename(cert)}`, key });
+  const keys = new KeyFile(`${detour}/datagrams`);
+  authority.renew();
+  writeFileSync(`${directory}/datagrams`, "02".repeat(32));
+  vi.advanceTimersByTime(1000);
+  expect(credentials.current.options.cert).toBe(readFileSync(cert, "utf8"));
+  expect(keys.current[0]?.bytes[0]).toBe(2);
 });
 
 test("reads a refused key file again, although its time has not changed", () => {

@@ -6,7 +6,7 @@
 
 import { createHash } from "node:crypto";
 import { statSync } from "node:fs";
-import { resolve } from "node:path";
+import { fullPath } from "../../../base/full-path.js";
 import { TextError } from "../../../base/text.js";
 import { readTextFile } from "../../../base/text-file.js";
 import { TransportError } from "../../../traits/transport.js";
@@ -55,7 +55,7 @@ export class KeyFile implements KeySource {
   /** @throws {TransportError} that says what the file lacks */
   constructor(file: string, onNotice: (message: string, isRefused: boolean) => void = () => undefined) {
     expectPath("the key file", file, "write the key to a file, and give its name");
-    this.#file = resolve(file);
+    this.#file = fullPath(file);
     this.#onNotice = onNotice;
     this.#changed = lastChange(file);
     this.#keys = readKeys(file);
