@@ -11,7 +11,7 @@ import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
-import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
+import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
 import type { EntryPosition, QueuesWork, StateMachine } from "../../traits/machine.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import type { Applier } from "../applier.js";
@@ -345,10 +345,11 @@ export class Snapshots {
     const { machine, slicer } = this.#options;
     const stream = this.#isWitness() ? undefined : machine.snapshotStream?.();
     const state = stream ?? primed(this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
-    const writer = store.begin({ index, term });
+    let writer: SnapshotWriter | undefined;
     this.#writing = index;
     let info: SnapshotInfo;
     try {
+      writer = store.begin({ index, term });
       await writer.write(configuration);
       for await (const piece of state) {
         expectBytes("a piece of the state machine's snapshot", piece);
@@ -367,7 +368,7 @@ export class Snapshots {
     } catch (error) {
       this.#writing = undefined;
       await state.return?.();
-      await writer.abort();
+      await writer?.abort();
       // The snapshot may have got its name before it was durable.
       await this.#removeUnneeded(store, index);
       throw error;

@@ -1,6 +1,6 @@
 /** Snapshots and reads, while commands and changes of the members go on. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { SessionMachine } from "../../../host/index.js";
 import { MemoryCluster, Recorder, text } from "../../support/memory-cluster.js";
 
@@ -35,6 +35,29 @@ it("a generator shows the state as of the snapshot's index, although the first w
   };
   const { image } = await snapshots.load((await node.snapshot()).index);
   expect(Buffer.from(image).toString()).toMatch(/before\n$/);
+});
+
+it("a generator is closed if the store cannot begin the snapshot", async () => {
+  let openCursors = 0;
+  class WithCursor extends Recorder {
+    override *snapshot(): Iterable<Uint8Array> {
+      openCursors++;
+      try {
+        yield text("state");
+      } finally {
+        openCursors--;
+      }
+    }
+  }
+  const cluster = new MemoryCluster(1);
+  await cluster.start(1, { machine: new WithCursor() });
+  const { node, snapshots } = await cluster.leader();
+  await node.propose(text("before"));
+  vi.spyOn(snapshots, "begin").mockImplementationOnce(() => {
+    throw new Error("the store is full");
+  });
+  await expect(node.snapshot()).rejects.toThrow("the store is full");
+  expect(openCursors).toBe(0);
 });
 
 it("a read that has waited for one command does not see half of the next", async () => {
