@@ -100,7 +100,8 @@ export class RepairCoordinator {
     requests.handle(RequestKind.REPAIR, (bytes, from) => {
       const holdings = context.running ? this.#live : this.#startup?.repair.salvaged;
       if (holdings === undefined) throw new Error("the node is starting");
-      return respond(holdings, bytes, from);
+      const deadline = context.now() + context.core.plan.electionTimeout;
+      return respond(holdings, bytes, from, () => context.now() < deadline);
     });
   }
 

@@ -54,7 +54,13 @@ export function decodeJson<T>(bytes: Uint8Array): T {
   return JSON.parse(new TextDecoder().decode(bytes));
 }
 
-export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeId): Promise<Uint8Array> {
+/** @param hasTime whether another chunk may be read. The peer cannot tell a slow disk from a node that hangs */
+export async function respond(
+  holdings: Holdings,
+  bytes: Uint8Array,
+  from: NodeId,
+  hasTime: () => boolean,
+): Promise<Uint8Array> {
   const request = decodeJson<Request & { readonly wanted?: number }>(bytes);
   if (request.get === "inventory") return encodeJson(await holdings.inventory());
   if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
@@ -68,7 +74,7 @@ export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeI
     for await (const chunk of chunksOf(holdings, request)) {
       chunks.push(chunk);
       left -= Math.max(chunk.length, CHUNK_BYTES);
-      if (left <= 0) break;
+      if (left <= 0 || !hasTime()) break;
     }
   } catch (error) {
     // The next request begins at the chunk that has failed.

@@ -62,5 +62,5 @@ test("a batch that is damaged on all nodes is reported as lost", async () => {
 test("a member of release 0.2.0 that asks for fragments gets an empty list", async () => {
   const unused = () => Promise.reject(new Error("no data is read"));
   const holdings: Holdings = { admits: () => true, inventory: unused, entries: unused, snapshot: unused };
-  expect(decodeJson(await respond(holdings, encodeJson({ get: "fragments", index: 8 }), 2))).toEqual([]);
+  expect(decodeJson(await respond(holdings, encodeJson({ get: "fragments", index: 8 }), 2, () => true))).toEqual([]);
 });
