@@ -16,6 +16,8 @@ const FRAGMENT_BYTES = 16 << 10;
 const MAX_WINDOW_BYTES = 2 << 20;
 const DATAGRAM_WINDOW_BYTES = 192 << 10;
 const DATAGRAM_WINDOW_FRAGMENTS = 16;
+/** Concurrent transfers share this much, which is half of a default send queue. */
+const SHARED_WINDOW_BYTES = 8 << 20;
 /** The smallest window of an urgent transfer. */
 const URGENT_WINDOW_BYTES = 192 << 10;
 const DEFAULT_ELECTION_TIMEOUT = 1000;
@@ -113,11 +115,17 @@ export class Channel {
       electionTimeout,
       stallMs: this.stallMs,
       minWindow: isUrgent ? URGENT_WINDOW_BYTES : 0,
-      maxWindow: hasDatagrams ? datagramWindow : MAX_WINDOW_BYTES,
+      maxWindow: () => (hasDatagrams ? datagramWindow : this.#windowShare(first.total)),
       after: (ms, task) => this.runtime.after(ms, task),
       fetch: (offset) => this.fetch(type, first, offset),
       ended,
     });
+  }
+
+  /** The largest window for a payload of this size, by its part of all reserved bytes. */
+  #windowShare(bytes: number): number {
+    const share = (SHARED_WINDOW_BYTES * bytes) / this.#buffered;
+    return Math.min(MAX_WINDOW_BYTES, Math.max(URGENT_WINDOW_BYTES, share));
   }
 
   #send(packet: Packet): void {

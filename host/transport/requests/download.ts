@@ -34,7 +34,7 @@ export interface DownloadOptions {
   readonly stallMs: number;
   /** The smallest and the largest window, in bytes. */
   readonly minWindow: number;
-  readonly maxWindow: number;
+  readonly maxWindow: () => number;
   readonly fetch: (offset: number) => void;
   /** Called once, unless the download is cancelled: with the payload, or without one if the sender has stalled. */
   readonly ended: (payload: Uint8Array | undefined) => void;
@@ -109,7 +109,7 @@ export class Download {
   #fillWindow(): void {
     const { fetch, maxWindow, minWindow, now } = this.#options;
     const size = this.#fragmentBytes;
-    const window = Math.min(Math.max(this.#window, minWindow), maxWindow);
+    const window = Math.min(Math.max(this.#window, minWindow), maxWindow());
     const fragments = Math.max(MIN_WINDOW_FRAGMENTS, Math.round(window / size));
     for (; this.#missing.size < fragments && this.#next < this.bytes; this.#next += size) {
       this.#missing.set(this.#next, { at: now(), inFlight: (this.#missing.size + 1) * size });

@@ -12,7 +12,7 @@ const ROWS = [
   ["late-fragments-are-fetched-again", "A fragment is fetched again only when a probe has overtaken it.",
     DOWNLOAD, "fetch(this.bytes - this.#probeBytes);", "this.#fetchLost();"],
   ["window-ignores-the-link", "A transfer leaves room for heartbeats.",
-    DOWNLOAD, "Math.max(this.#window, minWindow)", "maxWindow"],
+    DOWNLOAD, "Math.max(this.#window, minWindow)", "maxWindow()"],
   ["copy-waits-after-each-piece", "On a slow link, one response carries many pieces of a state.",
     TRANSFER, "if (!wantsBatch) return next.value;", "if (bytes === 0) return next.value;"],
   ["join-ignores-the-round-trip", "A distant leader gets the time that a change needs.",

@@ -94,3 +94,20 @@ it("a long election timeout does not prolong the wait for a silent peer", async 
   traffic.drops = () => true;
   await expect(ask(1)).rejects.toThrow("within 5000 ms");
 });
+
+it("concurrent transfers together leave room in a send queue", async () => {
+  const queue: { to: number; packet: Uint8Array }[] = [];
+  const transport = { send: (to: number, packet: Uint8Array) => void queue.push({ to, packet }) };
+  const runtime = { after: () => () => undefined, random: () => 0 };
+  const make = (id: number) => new PeerRequests({ cluster: 7n, group: 0, id, transport, runtime, now: () => 0 });
+  const [one, two] = [make(1), make(2)];
+  const response = new Uint8Array(4 << 20);
+  two.handle(RequestKind.APPLICATION, () => response);
+  const requests = Array.from({ length: 12 }, () => one.request(2, RequestKind.APPLICATION, Uint8Array.of(1)));
+  while (queue.length > 0) {
+    expect(queue.reduce((bytes, { packet }) => bytes + packet.length, 0)).toBeLessThan(9 << 20);
+    for (const { packet, to } of queue.splice(0)) (to === 1 ? one : two).receive(packet);
+    await new Promise(setImmediate);
+  }
+  for (const { length } of await Promise.all(requests)) expect(length).toBe(response.length);
+});
