@@ -23,7 +23,7 @@ const CONTAINER_TYPES = [4, 5, 6];
 
 /**
  * Reads a replica's backup to its end. Throws a StorageError if it is damaged or incomplete.
- * @param machine without it, only a state's first bytes show whether it is plain, so a cut within those passes
+ * @param machine without it, a state's first seven bytes show whether it is plain, and a shorter one counts as cut
  */
 export function checkReplicaBackup(backup: BackupContents, machine?: Machine): void {
   const start: Uint8Array = backup.pieces().next().value ?? new Uint8Array(0);
@@ -38,14 +38,13 @@ export function checkReplicaBackup(backup: BackupContents, machine?: Machine): v
   if (label.isDurable) {
     if (stateBytes < databaseBytes(cursor.read(Math.min(stateBytes, SqliteHeader.size))))
       throw incompleteBackup(backup.name);
-  } else skipPlainState(cursor, machine && hasPlainStore(machine));
+  } else if (machine === undefined || hasPlainStore(machine)) skipPlainState(cursor);
   cursor.skip(cursor.left);
 }
 
 /** Skips the frames of a state if it is plain. The first frame of such a state is the CBOR of `[0, container]`. */
-function skipPlainState(cursor: Cursor, isPlain: boolean | undefined): void {
+function skipPlainState(cursor: Cursor): void {
   const prefixBytes = 3;
-  if (!(isPlain ?? cursor.left >= 4 + prefixBytes)) return;
   const rest = cursor.u32() - prefixBytes;
   const [pair, id, container = 0] = cursor.read(prefixBytes);
   if (rest < 0 || pair !== 0x82 || id !== 0 || !CONTAINER_TYPES.includes(container >> 5)) return;

@@ -11,7 +11,6 @@ import { TIMEOUT_HEADER } from "../../../../host/client/headers.js";
 import { defineDurableMachine, sqliteStore, startReplica } from "../../../../host/index.js";
 import { streamOf } from "../../../../host/machine/byte-stream.js";
 import { writeBackup } from "../../../../host/member/backup-file.js";
-import { checkReplicaBackup } from "../../../../host/replica/operations/backup-check.js";
 import { serveReplica, startServer } from "../../../../host/server/index.js";
 import type { SnapshotFile } from "../../../../host/storage/snapshot/file.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
@@ -88,9 +87,8 @@ describe.each<Kind>(["server", "plain", "SQLite", "durable"])("a backup of the k
   test("is refused if it was cut at any byte before it got its checksums", async ({ skip }) => {
     if (kind === "SQLite") skip(...WITHOUT_SQLITE);
     const { body } = await streamFrom(kind, "value");
-    const checkFile = kind === "plain" ? (file: SnapshotFile) => checkReplicaBackup(file, journal) : checkBackup;
     const check = (bytes: number) =>
-      checkFile({
+      checkBackup({
         name: "file",
         info: { bytes },
         pieces: () => [body.subarray(0, bytes)].values(),
@@ -114,7 +112,7 @@ test.each([
   { format: "two counters", bytes: [200, 0, 0, 0, 0x82, 0, 0, 0] },
   { format: "one byte", bytes: [7] },
   { format: "no bytes", bytes: [] },
-])("the backup of a hand-written store in memory is accepted: $format", async ({ bytes }) => {
+])("the backup of a hand-written store in memory is restored: $format", async ({ bytes }) => {
   const restored: number[] = [];
   const machine: typeof journal = {
     ...journal,
@@ -129,7 +127,9 @@ test.each([
   const file = join(temporaryDirectory(), "file");
   const replica = await startReplica(machine, { data: temporaryDirectory() });
   await replica.backup(file).finally(() => replica.stop());
-  expect(await responseOf(["inspect", file])).toContain("correct");
+  // Without the machine, so short a state looks exactly like one that is cut at its start.
+  if (bytes.length < 7) expect(await complaintOf(["inspect", file])).toContain("cut short");
+  else expect(await responseOf(["inspect", file])).toContain("correct");
   await (await startReplica(machine, { data: temporaryDirectory(), restore: file })).stop();
   expect(restored).toEqual(bytes);
 });
