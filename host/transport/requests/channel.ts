@@ -16,7 +16,7 @@ const FRAGMENT_BYTES = 16 << 10;
 const MAX_WINDOW_BYTES = 2 << 20;
 const DATAGRAM_WINDOW_BYTES = 192 << 10;
 const DATAGRAM_WINDOW_FRAGMENTS = 16;
-/** Concurrent transfers share this much, which is half of a default send queue. */
+/** Concurrent transfers share at most this much, which is half of a default send queue. */
 const SHARED_WINDOW_BYTES = 8 << 20;
 /** The smallest window of an urgent transfer. */
 const URGENT_WINDOW_BYTES = 192 << 10;
@@ -124,7 +124,9 @@ export class Channel {
 
   /** The largest window for a payload of this size, by its part of all reserved bytes. */
   #windowShare(bytes: number): number {
-    const share = (SHARED_WINDOW_BYTES * bytes) / this.#buffered;
+    // A send queue is only known to have room for one message of the largest size.
+    const { maxMessageBytes = SHARED_WINDOW_BYTES } = this.#options.transport;
+    const share = (Math.min(SHARED_WINDOW_BYTES, maxMessageBytes) * bytes) / this.#buffered;
     return Math.min(MAX_WINDOW_BYTES, Math.max(URGENT_WINDOW_BYTES, share));
   }
 

@@ -46,6 +46,7 @@ export const PacketType = {
 /**
  * The kind of a *probe*: an empty request with the id of an earlier one. A peer ignores it while it is receiving or
  * handling that request, and otherwise responds with UNSUPPORTED. So that response shows that a packet was lost.
+ * A repeated probe is followed by a FETCH_RESPONSE with offset and payload length 0, which only older releases serve.
  */
 export const PROBE_KIND = 0;
 

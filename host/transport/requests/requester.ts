@@ -123,13 +123,19 @@ export class Requester {
     call.cancelTimer?.();
     call.cancelTimer = this.#channel.runtime.after(next - elapsed, () => {
       if (next < limit) {
-        call.hasProbed = true;
         // A download has probes of its own.
-        if (call.download === undefined)
-          this.#channel.sendFragment({ ...request, code: PROBE_KIND, payload: EMPTY }, 0);
+        if (call.download === undefined) this.#probe(call);
+        call.hasProbed = true;
         this.#wait(call, next);
       } else this.#fail(call, "timeout", `node ${request.peer} did not respond within ${limit} ms`);
     });
+  }
+
+  #probe({ hasProbed, request }: Call): void {
+    const probe = { ...request, code: PROBE_KIND, payload: EMPTY };
+    this.#channel.sendFragment(probe, 0);
+    // Up to 1.1.0, a peer that keeps a response ignores probes. A fetch makes it send the first fragment again.
+    if (hasProbed) this.#channel.sendFragment({ ...probe, type: PacketType.FETCH_RESPONSE }, 0);
   }
 
   #error(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {

@@ -45,7 +45,8 @@ export class Responder {
     const key = `${packet.peer}/${packet.requestId}`;
     const context = this.#contexts.get(key);
     if (packet.type === PacketType.FETCH_RESPONSE) {
-      if (context?.response === undefined) return;
+      // The fetch that follows a probe is meant for older releases.
+      if (context?.response === undefined || packet.total === 0) return;
       if (packet.offset < context.response.payload.length) this.#serve(context, context.response, packet.offset);
       else this.#end(context);
     } else if (packet.code === PROBE_KIND && context?.response !== undefined) {

@@ -1,6 +1,7 @@
 /** Peer requests on links of limited bandwidth, in virtual time. */
 
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { decodePacket, encodePacket, PacketType, PROBE_KIND } from "../../../../host/transport/requests/format.js";
 import { PeerRequests, RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { LostRequestError, type RequestOptions } from "../../../../host/transport/requests/requester.js";
 import { Line } from "../../../../sim/host-world/kernel/line.js";
@@ -30,7 +31,7 @@ function link(mbit: number, roundTrip: number, responseBytes: number, electionTi
   two.handle(RequestKind.APPLICATION, () => new Uint8Array(responseBytes));
   const ask = (bytes: number, options: RequestOptions = {}) =>
     clock.settle(one.request(2, RequestKind.APPLICATION, new Uint8Array(bytes), options).then(({ length }) => length));
-  return { ask, traffic, lines: ends.map(({ line }) => line) };
+  return { ask, traffic, responder: two, lines: ends.map(({ line }) => line) };
 }
 
 it.each([
@@ -72,6 +73,20 @@ it.each([
   await expect(ask(1, { probeInterval: 500, idleTimeout: 700 })).rejects.toThrow(LostRequestError);
 });
 
+it("a lost first fragment is fetched again from a peer that knows no probes, like 1.1.0", async () => {
+  const { ask, responder, traffic } = link(10, 150, 600_000);
+  const receive = responder.receive.bind(responder);
+  vi.spyOn(responder, "receive").mockImplementation((bytes) => {
+    const packet = decodePacket({ cluster: 7n, group: 0, id: 2 }, bytes);
+    if (packet?.code !== PROBE_KIND) return receive(bytes);
+    // Such a peer does not look at the kind of a request that it has, or at the length in a fetch.
+    const ignored = packet.type === PacketType.REQUEST ? { code: RequestKind.APPLICATION } : { total: 600_000 };
+    return receive(encodePacket({ cluster: 7n, group: 0, id: 1 }, { ...packet, ...ignored, peer: 2 }));
+  });
+  traffic.drops = (packet) => packet === 2;
+  expect(await ask(1, { probeInterval: 500, idleTimeout: 2000 })).toBe(600_000);
+});
+
 it("the caller's timeout ends a transfer that advances, and silence ends any other", async () => {
   const { ask, traffic } = link(1, 150, 600_000);
   expect(await ask(1, { idleTimeout: 1000 })).toBe(600_000);
@@ -95,17 +110,21 @@ it("a long election timeout does not prolong the wait for a silent peer", async 
   await expect(ask(1)).rejects.toThrow("within 5000 ms");
 });
 
-it("concurrent transfers together leave room in a send queue", async () => {
+it.each([
+  [12, 9 << 20, {}],
+  [1, 256 << 10, { maxMessageBytes: 128 << 10 }],
+  [2, 1 << 20, { maxMessageBytes: 512 << 10 }],
+])("%i concurrent transfers together leave room in a send queue of %i bytes", async (count, queueBytes, limits) => {
   const queue: { to: number; packet: Uint8Array }[] = [];
-  const transport = { send: (to: number, packet: Uint8Array) => void queue.push({ to, packet }) };
+  const transport = { ...limits, send: (to: number, packet: Uint8Array) => void queue.push({ to, packet }) };
   const runtime = { after: () => () => undefined, random: () => 0 };
   const make = (id: number) => new PeerRequests({ cluster: 7n, group: 0, id, transport, runtime, now: () => 0 });
   const [one, two] = [make(1), make(2)];
   const response = new Uint8Array(4 << 20);
   two.handle(RequestKind.APPLICATION, () => response);
-  const requests = Array.from({ length: 12 }, () => one.request(2, RequestKind.APPLICATION, Uint8Array.of(1)));
+  const requests = Array.from({ length: count }, () => one.request(2, RequestKind.APPLICATION, Uint8Array.of(1)));
   while (queue.length > 0) {
-    expect(queue.reduce((bytes, { packet }) => bytes + packet.length, 0)).toBeLessThan(9 << 20);
+    expect(queue.reduce((bytes, { packet }) => bytes + packet.length, 0)).toBeLessThan(queueBytes);
     for (const { packet, to } of queue.splice(0)) (to === 1 ? one : two).receive(packet);
     await new Promise(setImmediate);
   }
