@@ -18,9 +18,14 @@ export function projectWithPrograms(packages: Readonly<Record<string, string>> =
 }
 
 /** @returns what the program has printed */
-export async function run(directory: string, program: string, args: readonly string[]): Promise<string> {
+export async function run(
+  directory: string,
+  program: string,
+  args: readonly string[],
+  timeout = 880_000,
+): Promise<string> {
   const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
-  const { stdout } = await promisify(execFile)(program, args, { cwd: directory, env, timeout: 880_000 }).catch(
+  const { stdout } = await promisify(execFile)(program, args, { cwd: directory, env, timeout }).catch(
     (error: Error & { stdout?: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
   );
   return stdout.trim();

@@ -23,6 +23,8 @@ const COMMANDS = {
 } as const;
 
 const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/host/session/session.test.ts"];
+/** For all suites together, in ms. It only ends a run that hangs: Bun needs over 15 minutes on a loaded machine. */
+const SUITES_TIMEOUT = 2_400_000;
 
 /** By runtime, a pattern for the titles of the tests that cannot run there. */
 const LEFT_OUT: Readonly<Record<string, string>> = {
@@ -33,17 +35,16 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
 };
 
 describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
-  exhaustiveTest("passes the library's tests", async () => {
-    const report = await run(ROOT, program, [
+  exhaustiveTest("passes the library's tests", { timeout: SUITES_TIMEOUT + 20_000 }, async () => {
+    const args = [
       ...flags,
       "node_modules/vitest/vitest.mjs",
       "run",
       "--maxWorkers=1",
-      "--testTimeout=120000",
       ...SUITES,
       ...(name in LEFT_OUT ? [`--testNamePattern=^(?!.*${LEFT_OUT[name]})`] : []),
-    ]);
-    expect(report).toMatch(/Tests +\d{2,} passed/);
+    ];
+    expect(await run(ROOT, program, args, SUITES_TIMEOUT)).toMatch(/Tests +\d{2,} passed/);
   });
 
   it("runs a durable cluster under TLS", async () => {
