@@ -3,8 +3,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { summarizeMutants } from "../../host/tools/evidence/mutant-summary.mjs";
 import { builtCore, coreRow, DIRECTORY, missingPieces, PIECES, ROOT } from "../../host/tools/evidence/pieces.mjs";
 import { summarizeReplicas } from "../../host/tools/evidence/replicas.mjs";
+import { summaryOf } from "../../sim/mutants/report.js";
 
 const HINT = "`npm run evidence` says what is missing, and how to produce it";
 
@@ -29,6 +31,13 @@ describe("the evidence", () => {
     const other = core.slice(0, 12).padEnd(core.length, "0");
     expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
   });
+});
+
+it("the report on mutants has a row for each check that the mutation run prints", () => {
+  const times = { medianMs: 2000, longestMs: 3000 };
+  const checks = [{ check: "world", asked: 4, caught: 3, undecided: 1, ...times }] as const;
+  const output = summaryOf({ mutants: 4, caught: 4, survivors: [], checks, ...times });
+  expect(summarizeMutants(`a table\n\n${output}\n`)).toMatch(/4 of 4 mutants.*of hosts \| 4 \| 3 \| 2.0 s \| 3.0 s/s);
 });
 
 it("the report on replicas names failures, limits and missed paths, and no other counters", () => {

@@ -36,11 +36,34 @@ const MUTANTS = "host/tools/mutants.mjs";
 /** @param {string} text */
 const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
 
-const ABOUT_BOARDS =
-  "The workers share 30 minutes. Each seed runs five simulated boards under WAMR, whose operator changes the members " +
-  "and the machine while power and network fail. " +
-  "[Testing](../internals/testing.md#the-boards-world) lists the rules, " +
-  "and what the world leaves out. The counts are sums over all seeds.";
+/** The introductions of the reports. Each says how to read the output that follows it. */
+const ABOUT = {
+  campaign: `A *campaign* runs [the simulator](../internals/testing.md#campaigns) on one seed after another. Each run
+injects random faults into a cluster, checks Raft's rules after every step, and then checks that the cluster recovers.
+**The last line of the output is the result.**
+
+An *action* is one step, such as a delivered message or a crash. A run is *inert* if it committed too little to test
+much. The two lists count how often each fault was injected, and how often each rare situation was reached.`,
+  modelCheck: `[The model checker](../internals/model-checking.md) tries every possible order of events in a small
+cluster of the compiled core, and checks Raft's safety rules in each state. Each row below is one such search. **The
+line below the table gives the number of searches ("worlds"), and of violated rules.** The searches prove nothing about
+clusters beyond their bounds.
+
+- The first four columns are the bounds: the number of nodes, the highest term, the longest log, and how often each node
+  may crash.
+- *storage*: with \`sync\`, a write is durable at once. With \`async\`, it becomes durable later, and "1 under way"
+  allows each node only one pending batch of writes.
+- *members* names the membership changes that are tried: none, one member at a time, or joint consensus.
+- *states* counts the distinct states of the cluster. *found* also counts those that another state made redundant.
+- *transitions* counts the steps that were tried, *a second* is their rate, and *depth* is the longest path.
+- *complete* says whether the search reached every state within its bounds.`,
+  traces: `The simulator recorded these runs of the core, with one line for each step of a node. The TLC model checker
+then [compared each run with the TLA+ specification](../spec/README.md#traces). A line is *explained* if the
+specification allows that step, with the same result.`,
+  boards: `Each seed runs five simulated boards under WAMR. An operator changes the members and the machine, while the
+power and the network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules that are checked, and
+what the simulator leaves out. The workers share 30 minutes, and the counts are sums over all seeds.`,
+};
 
 /** The runs that are checked against the specification. */
 const TRACES = [
@@ -62,7 +85,8 @@ export const PIECES = [
     isOfCore: true,
     produce: async ({ jobs, run, scratch }) => {
       const flags = `--campaign --minutes 60 --seed 1000000 --verbose --jobs ${jobs}`.split(" ");
-      return block(await run("campaign", [CLI, "sim", ...flags, "--out", `${scratch}/failures`]));
+      const output = await run("campaign", [CLI, "sim", ...flags, "--out", `${scratch}/failures`]);
+      return `${ABOUT.campaign}\n\n${block(output)}`;
     },
   },
   {
@@ -84,7 +108,7 @@ export const PIECES = [
       }
       writeFileSync(join(ROOT, scratch, "worlds.jsonl"), reports.join(""));
       const sum = await run("worlds", [CLI, "check", "--sum", `${scratch}/worlds.jsonl`]);
-      return sum.replace(/^core /m, "\ncore ");
+      return `${ABOUT.modelCheck}\n\n${sum.replace(/^core /m, "\ncore ")}`;
     },
   },
   {
@@ -98,7 +122,7 @@ export const PIECES = [
         await run(`trace-${i}`, [CLI, "sim", ...flags.split(" "), "--spec-trace", file]);
         lines.push(await run(`tlc-${i}`, ["host/tools/tlc.mjs", "--trace", file]));
       }
-      return block(lines.join(""));
+      return `${ABOUT.traces}\n\n${block(lines.join(""))}`;
     },
   },
   {
@@ -119,7 +143,7 @@ export const PIECES = [
     isOfCore: false,
     produce: async ({ jobs, run }) => {
       const flags = `--seed 1 --minutes ${30 / Number(jobs)} --jobs ${jobs}`.split(" ");
-      return `${ABOUT_BOARDS}\n\n${block(await run("boards", ["host/tools/run.mjs", "sim-boards", ...flags]))}`;
+      return `${ABOUT.boards}\n\n${block(await run("boards", ["host/tools/run.mjs", "sim-boards", ...flags]))}`;
     },
   },
   {

@@ -34,13 +34,14 @@ export function summarizeReplicas(result) {
   ];
   const paragraphs = [
     `**${count(failures.length)} of ${count(runs)} runs broke [a rule](${SIMULATORS}#replicas).** ` +
-      `Their seeds begin at ${seed}. Together they made ${count(operations)} calls in ${count(virtualMs / 60_000)} ` +
-      `minutes of virtual time, and ${count(probes["runs of SQLite"] ?? 0)} of them used SQLite. Once the faults had ` +
-      `stopped, the slowest cluster needed ${count(slowestRecovery)} election timeouts to end its tasks and recover.`,
+      `Each run simulates a cluster of replicas under random faults, and the seeds begin at ${seed}. The runs made ` +
+      `${count(operations)} calls in ${count(virtualMs / 60_000)} minutes of virtual time, and ` +
+      `${count(probes["runs of SQLite"] ?? 0)} runs used SQLite. Once the faults had stopped, the slowest cluster ` +
+      `needed ${count(slowestRecovery)} election timeouts to finish the operator's tasks and recover.`,
     problems.join("\n"),
     missed.length > 0 ? `No run reached these rare paths: ${missed.join("; ")}.` : "",
     "## Limits",
-    `The world [leaves some things out](${SIMULATORS}#what-the-world-leaves-out). ` +
+    `The simulator [leaves some things out](${SIMULATORS}#what-the-world-leaves-out). ` +
       (limits.length > 0
         ? "The runs met these documented limits, which do not count as failures:"
         : "No run met a documented limit."),
