@@ -167,6 +167,13 @@ export namespace NewGroup {
     expect(Row).toEqual({ size: 4, newField: 0, oldField: 0 });
   });
 
+  it("is listed once on the page", () => {
+    const [body, aliases] = generated(sources, "docs/reference/abi.md").split("## Deprecated names");
+    expect(body).not.toMatch(/OldGroup|oldField/);
+    expect(aliases).toContain("| `OldGroup` | `NewGroup` |\n| `OldGroup.OLD` | `NewGroup.NEW` |");
+    expect(aliases).toContain("| `Row.oldField` | `Row.newField` |");
+  });
+
   it("keeps working in C", () => {
     const text = generated(sources, "firmware/include/metalraft_abi.h");
     expect(text).toContain("#define METALRAFT_OLD_GROUP_OLD METALRAFT_NEW_GROUP_NEW ");
@@ -184,7 +191,7 @@ describe("the page", () => {
     expect(text).toContain("| 8 | `large` | u64 | Eight bytes. |\n");
     expect(text).toContain("## Status\n\n### StatusCode\n\nWhat an export answers.\n");
     expect(text).toContain("| -16 | `REFUSED` | Not done. |\n");
-    expect(text).toContain("| `plan` | Plan | where the plan lies |\n| returns | i32 | bytes, or a StatusCode |\n");
+    expect(text).toContain("| `plan` | where the plan lies |\n| returns | bytes, or a StatusCode |\n");
     expect(text).not.toContain("Hidden");
   });
 });

@@ -6,6 +6,21 @@ import { literal } from "./model.mjs";
 
 /** @import { Abi, Func, Group, Section, Struct, Trait } from "./model.mjs" */
 
+/** Parameters that the page's introduction explains once, for all functions. */
+const COMMON_PARAMETER = /^(node|nowLow|\w+High)$/;
+/** Sections that describe the algorithm's own memory. A host needs none of them to run a node. */
+const PRIVATE_SECTIONS = new Set(["Peer", "Term start"]);
+
+/**
+ * The fields that the page lists. Of a Node, those are the stable ones, and the one that a host may write.
+ * @param {Struct} struct
+ */
+function publicFields({ name, fields }) {
+  if (name !== "Node") return fields;
+  const lastStable = fields.findIndex((field) => field.name === "inboxOffset");
+  return fields.filter((field, at) => at <= lastStable || field.name === "busy");
+}
+
 /**
  * Puts a text on one line, and escapes its bars.
  * @param {string} text
@@ -41,8 +56,9 @@ function paragraph(text) {
  */
 function functionLines(func, level) {
   const parameters = func.parameters.map(({ name, shown }) => `${name}: ${shown}`).join(", ");
-  const rows = func.parameters.map(({ name, shown, doc }) => [`\`${name}\``, shown, doc]);
-  if (func.result !== undefined) rows.push(["returns", func.result, func.resultDoc]);
+  const explained = func.parameters.filter(({ name }) => !COMMON_PARAMETER.test(name));
+  const rows = explained.map(({ name, doc }) => [`\`${name}\``, doc]);
+  if (func.resultDoc !== "") rows.push(["returns", func.resultDoc]);
   return [
     `${level} ${func.name}`,
     "",
@@ -51,7 +67,7 @@ function functionLines(func, level) {
     "```",
     "",
     ...paragraph(func.doc),
-    ...table(["parameter", "type", "meaning"], rows),
+    ...table(["parameter", "meaning"], rows),
   ];
 }
 
@@ -65,19 +81,12 @@ function traitLines({ module, doc, functions }) {
 }
 
 /**
- * The description of a declaration, with its deprecated name if it has one.
- * @param {{ doc: string, formerly: string }} declared
- */
-function meaningOf({ doc, formerly }) {
-  return formerly === "" ? doc : `${doc} Formerly \`${formerly}\`, which still works.`;
-}
-
-/**
  * @param {Struct} struct
  * @returns {string[]}
  */
-function structLines({ name, doc, fields, size }) {
-  const rows = fields.map((field) => [String(field.offset), `\`${field.name}\``, field.type, meaningOf(field)]);
+function structLines(struct) {
+  const { name, doc, size } = struct;
+  const rows = publicFields(struct).map((field) => [String(field.offset), `\`${field.name}\``, field.type, field.doc]);
   return [
     `### ${name}`,
     "",
@@ -90,10 +99,9 @@ function structLines({ name, doc, fields, size }) {
  * @param {Group} group
  * @returns {string[]}
  */
-function groupLines(group) {
-  const { name, constants } = group;
-  const rows = constants.map((constant) => [literal(constant), `\`${constant.name}\``, meaningOf(constant)]);
-  return [`### ${name}`, "", ...paragraph(meaningOf(group)), ...table(["value", "name", "meaning"], rows)];
+function groupLines({ name, doc, constants }) {
+  const rows = constants.map((constant) => [literal(constant), `\`${constant.name}\``, constant.doc]);
+  return [`### ${name}`, "", ...paragraph(doc), ...table(["value", "name", "meaning"], rows)];
 }
 
 /**
@@ -103,6 +111,20 @@ function groupLines(group) {
 function sectionLines({ title, doc, items }) {
   const body = items.flatMap((item) => (item.form === "group" ? groupLines(item) : structLines(item)));
   return [`## ${title}`, "", ...paragraph(doc), ...body];
+}
+
+/**
+ * The rows of a declaration and its members in the table of deprecated names.
+ * @param {Struct | Group} item
+ * @returns {string[][]}
+ */
+function aliasRows(item) {
+  const members = item.form === "group" ? item.constants : item.fields;
+  const owner = (item.form === "group" && item.formerly) || item.name;
+  const renamed = members.filter(({ formerly }) => formerly !== "");
+  const pairs = renamed.map(({ name, formerly }) => [`${owner}.${formerly}`, `${item.name}.${name}`]);
+  if (owner !== item.name) pairs.unshift([owner, item.name]);
+  return pairs.map((names) => names.map((name) => `\`${name}\``));
 }
 
 /**
@@ -125,6 +147,13 @@ export function emitMarkdown(abi, notice) {
     "Times must come from a monotonic clock. The configuration as of an index is the last `CONFIGURATION` entry up to",
     "that index, or else the previous snapshot's. See [the duties of a host](../guide/hosts.md#the-duties-of-a-host).",
     "",
+    "A `u64` is passed as two words, such as `indexLow` and `indexHigh`, and the tables describe only the low one.",
+    "`nowLow` and `nowHigh` are the time in ms. `node` is a node's handle, which is the address of its arena. An",
+    "export that takes a node or an arena returns a [StatusCode](#statuscode), unless its table says otherwise.",
+    "",
+    "This page leaves out the algorithm's own memory: [the later fields of `Node`](../../assembly/abi/node.ts),",
+    "[each member's progress](../../assembly/abi/peer.ts) and [the table of terms](../../assembly/abi/term-start.ts).",
+    "",
     "## Exports",
     "",
     "Besides these functions the module exports its `memory`, and `__heap_base` and `__data_end`, the addresses where a",
@@ -133,10 +162,18 @@ export function emitMarkdown(abi, notice) {
     ...abi.exports.flatMap((func) => functionLines(func, "###")),
     "## Imports",
     "",
-    "One import module a trait. All are called from inside `flush`, and none may call an export.",
+    "Each trait is one import module. The core calls imports only inside `flush`, and no import may call an export.",
     "",
     ...abi.traits.flatMap(traitLines),
-    ...abi.sections.flatMap(sectionLines),
+    ...abi.sections.filter(({ title }) => !PRIVATE_SECTIONS.has(title)).flatMap(sectionLines),
+    "## Deprecated names",
+    "",
+    "These earlier names still work, in TypeScript and in C.",
+    "",
+    ...table(
+      ["deprecated", "use instead"],
+      abi.sections.flatMap(({ items }) => items.flatMap(aliasRows)),
+    ),
   ];
   return `${lines.join("\n").trimEnd()}\n`;
 }

@@ -5,9 +5,9 @@ const ABOUT =
   "[The checks](../internals/testing.md#mutants) run in turn, so each one sees only the mutants that no earlier " +
   "check has caught.";
 const LIMITS =
-  "This shows that the checks work, but not how many unknown bugs they would find: most mutants were written together " +
-  "with the check that catches them. Mutants that were added after the commit above are not covered. The command " +
-  "below lists each mutant with the check that caught it.";
+  "This shows that the checks work, but not how many unknown bugs they would find: most mutants were written " +
+  "together with the check that catches them. Mutants that were added after the commit above are not covered. " +
+  "The command below lists each mutant with the check that caught it.";
 const HEAD = ["| check | mutants tried | caught | median time to catch | longest |", "|---|---|---|---|---|"];
 const TOTAL = /^\d+ of \d+/;
 const CHECK = /^(.+): (\d+) of the (\d+) .*? (\S+ s) by the median, (\S+ s) at most/;
