@@ -26,6 +26,13 @@ import { uploadTimeOf } from "./uploads.js";
 const RESPONSE_TIMEOUT_MS = 10_000;
 /** Longest wait for the list of members, in ms: each node answers from what it has. */
 const LIST_TIMEOUT_MS = 1500;
+/** A command that holds a lease asks the next node after this part of its time to live, but not before the minimum. */
+const FAILOVER_SHARE = 1 / 6;
+const MIN_FAILOVER_MS = 500;
+/** The time to live that is assumed if there is no lease, or if it is not known yet, in seconds. */
+const ASSUMED_TTL_S = 6;
+/** The ms after which the node of a quiet stream is probed, and for which it may then be silent. */
+const PROBE_MS = 3000;
 /** The fraction of the time limit within which the node is told to respond. */
 const RESPONSE_SHARE = 0.9;
 const RESPONSE_MARGIN_MS = 100;
@@ -64,12 +71,20 @@ export interface RetryOptions {
 type Attempt<T> =
   | { readonly kind: "done"; readonly response: T }
   /** The request failed. `next` says which node to try instead: none, another, or any node a little later. */
-  | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
+  | {
+      readonly kind: "failed";
+      readonly error: UsageError;
+      readonly next: "nobody" | "another" | "later";
+      /** Whether the node has said nothing for as long as it was allowed to. */
+      readonly isSilent?: boolean;
+    };
 
 export class KeyClient {
   readonly #nodes: NodeAddress[];
   readonly #timeout: number;
   #hasDiscovered = false;
+  /** How long a node may be silent in the first round of a request, in ms, if there are others to ask. */
+  #failoverMs = RESPONSE_TIMEOUT_MS;
 
   /**
    * @param nodes HTTP addresses, at least one
@@ -90,7 +105,7 @@ export class KeyClient {
    * @throws {UsageError} if the request is refused, or nobody answers in time
    */
   bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
-    return this.#ask(asked, wholeBody, retry);
+    return this.#ask(asked, (response) => wholeBody(response), retry);
   }
 
   /** Sends a request, and resolves with the JSON of the response, checked against the schema. */
@@ -102,10 +117,14 @@ export class KeyClient {
     return parseBody(schema, jsonIn(await this.bytes(asked, retry)));
   }
 
-  /** Sends a request whose response is an endless stream. The connection is closed after `silence` ms without data. */
+  /**
+   * Sends a request whose response is an endless stream. The connection is closed after `silence` ms without data, or
+   * sooner if its node is frozen and there are others.
+   */
   stream(asked: KeyRequest, silence: number, retry?: RetryOptions): Promise<IncomingMessage> {
-    const begin = async (response: IncomingMessage) => {
+    const begin = async (response: IncomingMessage, node: NodeAddress) => {
       response.socket.setTimeout(silence);
+      if (this.#nodes.length > 1) closeIfFrozen(response, node);
       return response;
     };
     return this.#ask(asked, begin, retry);
@@ -124,6 +143,15 @@ export class KeyClient {
     }
   }
 
+  /**
+   * From now on, leaves a silent node soon enough to keep a lease. Each further round over the nodes waits twice as
+   * long, so a slow cluster is still served. Only for clients whose requests may all be repeated.
+   * @param ttl the lease's time to live, in seconds
+   */
+  failOverInTime(ttl = ASSUMED_TTL_S): void {
+    this.#failoverMs = Math.max(MIN_FAILOVER_MS, ttl * 1000 * FAILOVER_SHARE);
+  }
+
   /** Moves the node that responded last to the end of the list, so that the others are asked first. */
   skipNode(): void {
     const [first] = this.#nodes.splice(0, 1);
@@ -132,20 +160,22 @@ export class KeyClient {
 
   async #ask<T>(
     asked: KeyRequest,
-    read: (response: IncomingMessage) => Promise<T>,
+    read: (response: IncomingMessage, node: NodeAddress) => Promise<T>,
     { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: RetryOptions = {},
   ): Promise<T> {
     const deadline = performance.now() + within;
     const enough = isIdempotent(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
-    for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
+    for (let round = 0; ; round++) {
+      const pause = Math.min(PAUSE_MIN_MS * 2 ** round, PAUSE_MAX_MS);
+      const limit = this.#nodes.length > 1 ? this.#failoverMs * 2 ** round : RESPONSE_TIMEOUT_MS;
       const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];
       for (const node of [...this.#nodes]) {
         const left = deadline - performance.now();
         if (left <= 0 || (left < enough && (error !== undefined || failures.length > 0))) break;
         // A node that hangs leaves time for another one.
-        const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
-        const tried = await attempt(node, asked, timeoutMs, left, read);
+        const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, limit, Math.max(left / 2, Math.min(left, enough)));
+        const tried = await attempt(node, asked, timeoutMs, left, (response) => read(response, node));
         if (tried.kind === "done") {
           this.#prefer(node);
           return tried.response;
@@ -153,7 +183,8 @@ export class KeyClient {
         if (tried.next === "nobody") throw tried.error;
         failures.push(tried);
       }
-      const isHopeless = !isStubborn && failures.every(({ next }) => next === "another");
+      const mayBeSlow = limit < RESPONSE_TIMEOUT_MS && failures.some(({ isSilent }) => isSilent);
+      const isHopeless = !isStubborn && !mayBeSlow && failures.every(({ next }) => next === "another");
       // There may have been no time for another round.
       if (error === undefined || failures.length > 0) error = errorOf(failures.map((failure) => failure.error));
       if (isHopeless || signal?.aborted === true || performance.now() + pause + enough >= deadline) throw error;
@@ -181,6 +212,20 @@ export class KeyClient {
     this.#nodes.splice(this.#nodes.indexOf(node), 1);
     this.#nodes.unshift(node);
   }
+}
+
+/** Probes the node of a stream that is quiet, and closes the stream if the node is silent. Heartbeats are too rare. */
+function closeIfFrozen(response: IncomingMessage, node: NodeAddress): void {
+  const { socket } = response;
+  let seen = socket.bytesRead;
+  const timer = setInterval(async () => {
+    const before = seen;
+    seen = socket.bytesRead;
+    if (seen > before) return;
+    const tried = await attempt(node, { method: "GET", path: "/livez" }, PROBE_MS, PROBE_MS, wholeBody);
+    if (tried.kind === "failed" && tried.isSilent && socket.bytesRead === before) response.destroy();
+  }, PROBE_MS);
+  response.once("close", () => clearInterval(timer));
 }
 
 /** Chooses the error to report after all attempts. One node's error response outranks the silence of others. */
@@ -213,6 +258,7 @@ async function attempt<T>(
   const isRepeatable = isIdempotent(asked);
   const name = formatAddress(node.host, node.port);
   let isSent = false;
+  let isSilent = false;
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const own = {
@@ -227,7 +273,10 @@ async function attempt<T>(
         resolve,
       );
       let silence = timeoutMs;
-      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(silence)} ms`));
+      const silent = () => {
+        isSilent = true;
+        request.destroy(new Error(`it said nothing for ${Math.ceil(silence)} ms`));
+      };
       // From now on, also while it connects: the timeout of a request begins later.
       request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(timeoutMs)), silent));
       void opened.then(() => {
@@ -247,8 +296,8 @@ async function attempt<T>(
   } catch (error) {
     if (error instanceof UsageError) throw error;
     const reason = `${name}: ${whyUnanswered(error)}`;
-    if (!isSent) return { kind: "failed", error: new UsageError(reason, "no answer"), next: "another" };
-    if (isRepeatable) return { kind: "failed", error: new UsageError(reason, "no answer"), next: "later" };
+    const next = isSent ? "later" : "another";
+    if (!isSent || isRepeatable) return { kind: "failed", error: new UsageError(reason, "no answer"), next, isSilent };
     const message = `${reason}. It may or may not have taken effect: read the key before trying again`;
     return { kind: "failed", error: new UsageError(message, "outcome unknown"), next: "nobody" };
   }

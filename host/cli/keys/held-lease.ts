@@ -23,7 +23,7 @@ export class HeldLease {
     private readonly client: KeyClient,
     readonly id: string,
     /** The lease's time to live, in ms. */
-    private readonly ttl: number,
+    readonly ttl: number,
     askedAt: number,
   ) {
     this.#until = askedAt + ttl;

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
+import { escapeControls } from "../../base/text.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson } from "../process/output.js";
@@ -77,8 +78,10 @@ async function revoke(id: string, flags: AdminFlags): Promise<void> {
 async function keepAlive(id: string, flags: KeepAliveFlags): Promise<void> {
   const client = keyClientOf(flags);
   if (flags.once !== true) await client.learn();
+  client.failOverInTime();
   for (let isFirst = true; ; isFirst = false) {
     const lease = await renewLease(client, id, { isStubborn: !isFirst });
+    client.failOverInTime(lease.ttl);
     const text = flags.json === true ? JSON.stringify(lease) : `lease ${id} lives for ${lease.ttl} s`;
     const isRead = await write(`${text}\n`);
     if (flags.once === true || !isRead) return;
@@ -99,5 +102,5 @@ async function show(id: string, flags: AdminFlags): Promise<void> {
     return;
   }
   say(`lease ${id} lives for ${lease.ttl} s more, ${lease.granted} s after each renewal`);
-  for (const key of lease.keys) say(key);
+  for (const key of lease.keys) say(escapeControls(key));
 }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
+import { escapeControls } from "../../base/text.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { runProgram, statusOf } from "../process/child.js";
@@ -19,7 +20,8 @@ Whoever asks first gets the lock first, and waits for as long as it takes unless
 command gets the signals that this one gets, and its exit status is passed on. METALRAFT_LOCK_REVISION in its environment is higher for
 every new holder, so that a late write can be refused.
 
-If the lock cannot be kept, because no node answers, the command gets SIGTERM while the lock is still held, and SIGKILL before it ends.`;
+If the lock cannot be kept, because no node answers, the command gets SIGTERM while the lock is still held, and SIGKILL before it ends.
+The processes that an interrupted command has started are ended too, before the lock is released. On Windows, they are not.`;
 
 const DEFAULT_TTL_S = 15;
 const MIN_TTL_S = 2;
@@ -54,6 +56,7 @@ async function runLock(
   const begun = performance.now();
   const client = keyClientOf(flags);
   await client.learn();
+  client.failOverInTime(flags.ttl);
   const lease = await HeldLease.grant(client, flags.ttl);
   const waiting = new AbortController();
   let before = "";
@@ -72,8 +75,8 @@ async function runLock(
   }
 
   function onWait(key: string): void {
-    if (before === "") tell(`waiting for the lock ${name}: the key ${key} comes before`);
-    before = key;
+    if (before === "") tell(`waiting for the lock ${name}: the key ${escapeControls(key)} comes before`);
+    before = escapeControls(key);
   }
 
   async function isLate(): Promise<never> {
@@ -110,7 +113,8 @@ async function runHolding(
   program: string,
   args: readonly string[],
 ): Promise<number> {
-  const child = runProgram(program, args, { METALRAFT_LOCK_KEY: key, METALRAFT_LOCK_REVISION: String(revision) });
+  const env = { METALRAFT_LOCK_KEY: key, METALRAFT_LOCK_REVISION: String(revision) };
+  const child = runProgram(program, args, { env, mark: "METALRAFT_LOCK_KEY", grace: lease.ttl });
   const end = await Promise.race([child.ended, lease.lost]);
   if (typeof end === "number") return end;
   tell(`the lock ${name} is being lost, so the command is ended: ${end}`);

@@ -37,6 +37,7 @@ async function runWatch(key: string | undefined, flags: WatchFlags): Promise<voi
   if (key === undefined && prefix !== true) throw new UsageError("name a key, or give --prefix for all keys", "usage");
   const client = keyClientOf(flags);
   await client.learn();
+  client.failOverInTime();
   let left = limit;
   // No revision changed anything before the second.
   const since = rev === undefined ? undefined : Math.max(1, rev - 1);

@@ -2,15 +2,23 @@
 
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf } from "../../base/fs-errors.js";
-import { UsageError } from "../process/output.js";
+import { Job } from "./job.js";
+import { tell, UsageError } from "./output.js";
 
-/** Signals that are passed on. */
-const SIGNALS = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
+/** The signals that ask a program to end. */
+const STOPS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP"];
+/** Signals that are passed on. Only the program gets them, because it may stop its workers in an order of its own. */
+const SIGNALS = [...STOPS, "SIGUSR1", "SIGUSR2"] as const;
 /** The signals that a terminal sends to this process and to its child alike. */
 const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
 /** The number that shells add to a signal's number to make an exit status. */
 const SIGNALLED = 128;
+/** The ms between two checks whether a job has ended. */
+const POLL_MS = 100;
+/** The number of checks after which the wait is reported. */
+const QUIET_POLLS = 10;
 
 /** The exit status that a shell reports for a program that a signal ended. */
 export function statusOf(signal: NodeJS.Signals): number {
@@ -18,15 +26,36 @@ export function statusOf(signal: NodeJS.Signals): number {
 }
 
 export interface Child {
-  /** Its exit status. Rejects if it cannot be started. */
+  /**
+   * Its exit status. Rejects if it cannot be started. If the program was interrupted, this waits for its whole job.
+   * Otherwise, the processes that it leaves behind go on: it may have started a service.
+   */
   readonly ended: Promise<number>;
-  kill(signal: NodeJS.Signals): void;
+  /** Signals the program's whole job. */
+  kill(signal: "SIGTERM" | "SIGKILL"): void;
 }
 
-export function runProgram(program: string, args: readonly string[], env: Readonly<Record<string, string>>): Child {
+export interface ProgramOptions {
+  /** Further variables. */
+  readonly env: Readonly<Record<string, string>>;
+  /** The name of one of those whose value no other job has. */
+  readonly mark: string;
+  /** The ms after which the processes that an interrupted program has left behind get SIGKILL. */
+  readonly grace: number;
+}
+
+export function runProgram(program: string, args: readonly string[], { env, grace, mark }: ProgramOptions): Child {
   const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
+  const root = () => (child.exitCode === null && child.signalCode === null ? child.pid : undefined);
+  const job = new Job(root, `${mark}=${env[mark]}`);
+  let interruption: "key" | "signal" | undefined;
   const passOn = (signal: NodeJS.Signals) => {
-    if (!process.stdin.isTTY || !KEYS.includes(signal)) child.kill(signal);
+    const isKey = process.stdin.isTTY && KEYS.includes(signal);
+    if (STOPS.includes(signal)) {
+      interruption = isKey ? "key" : "signal";
+      job.scan();
+    }
+    if (!isKey) child.kill(signal);
   };
   for (const signal of SIGNALS) process.on(signal, passOn);
   const ended = new Promise<number>((resolve, reject) => {
@@ -35,11 +64,37 @@ export function runProgram(program: string, args: readonly string[], env: Readon
       const reason = isMissing ? "there is no such program" : error.message;
       reject(new UsageError(`cannot run ${program}: ${reason}`, isMissing ? "no program" : "failed"));
     });
-    child.once("exit", (code, signal) => resolve(signal === null ? (code ?? 1) : statusOf(signal)));
+    child.once("exit", (code, signal) => {
+      if (signal !== null) interruption ??= "signal";
+      resolve(signal === null ? (code ?? 1) : statusOf(signal));
+    });
+  }).then(async (status) => {
+    // After a key, the other processes have had their signal too, and may be cleaning up.
+    if (interruption !== undefined) await endJob(job, interruption === "key" ? grace / 3 : 0, grace);
+    return status;
   });
   const stop = () => {
     for (const signal of SIGNALS) process.off(signal, passOn);
   };
   ended.then(stop, stop);
-  return { ended, kill: (signal) => void child.kill(signal) };
+  const kill: Child["kill"] = (signal) => {
+    interruption = "signal";
+    job.kill(signal);
+  };
+  return { ended, kill };
+}
+
+/** Waits until a job has ended. Its processes get SIGTERM and SIGKILL after the given ms. */
+async function endJob(job: Job, terminateAfter: number, killAfter: number): Promise<void> {
+  const begun = performance.now();
+  let isTerminated = false;
+  for (let round = 0, pids = job.scan(); pids.size > 0; round++, pids = job.scan()) {
+    const waited = performance.now() - begun;
+    if (round === QUIET_POLLS) tell(`waiting for the command's remaining processes: ${[...pids].join(", ")}`);
+    if (waited >= killAfter) job.kill("SIGKILL");
+    // Only once, because a cleanup may start further processes.
+    else if (waited >= terminateAfter && !isTerminated) job.kill("SIGTERM");
+    isTerminated = waited >= terminateAfter;
+    await sleep(POLL_MS);
+  }
 }

@@ -1,0 +1,51 @@
+/** The running processes of this computer: from /proc on Linux, where small images have no `ps`, otherwise from `ps`. */
+
+import { spawnSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+
+export interface ProcessEntry {
+  readonly pid: number;
+  readonly parent: number;
+  /** The pid with the start time, because pids are reused. */
+  readonly identity: string;
+  /** Its session on Linux. The `ps` of macOS shows none, so there it is the process group. */
+  readonly session: string;
+  /** Returns a text that contains its variables, unless it belongs to another user. */
+  environment(): string;
+}
+
+/** Lists the processes, without zombies. The list is empty on Windows. */
+export function listProcesses(platform = process.platform): ProcessEntry[] {
+  // /proc may be missing, or show the pids of another namespace.
+  if (platform === "linux" && existsSync(`/proc/self/task/${process.pid}`))
+    return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name) : []));
+  if (platform === "linux" || platform === "win32") return [];
+  const args = ["axeww", "-o", "pid=,ppid=,pgid=,stat=,lstart=,command="];
+  const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });
+  const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(.{24})(.*)/gm);
+  return [...rows].map(([, pid, parent, session = "", start, rest = ""]) => {
+    return { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session, environment: () => rest };
+  });
+}
+
+function fromProc(pid: string): ProcessEntry[] {
+  const read = (file: string) => {
+    try {
+      return readFileSync(`/proc/${pid}/${file}`, "utf8");
+    } catch {
+      return "";
+    }
+  };
+  // The fields after the program's name, which may contain spaces and parentheses. See proc_pid_stat(5).
+  const {
+    0: state,
+    1: parent,
+    3: session,
+    19: start,
+  } = read("stat")
+    .replace(/^.*\) /s, "")
+    .split(" ");
+  if (session === undefined || state === "Z") return [];
+  const environment = () => read("environ");
+  return [{ pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session, environment }];
+}
