@@ -2,9 +2,17 @@
 
 import { isIP } from "node:net";
 import { Command, InvalidArgumentError } from "#included/commander";
-import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-directory.js";
+import { DAY_MS } from "../certs/certificate.js";
+import {
+  type CertifiedNode,
+  CLIENT,
+  certificateOf,
+  holderOf,
+  holdersIn,
+  makeCertificates,
+} from "../certs/certs-directory.js";
 import { nodeId, wholeNumber } from "../flags/flags.js";
-import { say, sayJson } from "../process/output.js";
+import { say, sayJson, tell } from "../process/output.js";
 
 const DEFAULT_NODES = 3;
 const MAX_NODES = 64;
@@ -59,13 +67,18 @@ export function certsCommand(): Command {
       `for a client of this name; may be given again (default: those of the directory, or ${CLIENT})`,
       client,
     )
-    .option("--days <n>", "how long they are valid", wholeNumber(1, MAX_DAYS), DEFAULT_DAYS)
+    .option(
+      "--days <n>",
+      "how long they are valid; with --node, --nodes or --client, only those are renewed",
+      wholeNumber(1, MAX_DAYS),
+      DEFAULT_DAYS,
+    )
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
     .action(runCerts);
 }
 
-function runCerts({ client, days, directory, json, node: named = [], nodes }: CertsFlags): void {
+function runCerts({ client, days, directory, json, node: named = [], nodes }: CertsFlags, command: Command): void {
   const there = holdersIn(directory);
   const local = Array.from({ length: nodes ?? DEFAULT_NODES }, (_, i): CertifiedNode => {
     return there.nodes.find(({ id }) => id === i + 1) ?? { id: i + 1, hosts: [] };
@@ -74,7 +87,20 @@ function runCerts({ client, days, directory, json, node: named = [], nodes }: Ce
   const others = nodes !== undefined ? local : named.length > 0 ? [] : usual;
   const wanted = [...others.filter(({ id }) => named.every((one) => one.id !== id)), ...named];
   const clients = client ?? (there.clients.length > 0 ? there.clients : [CLIENT]);
-  const files = makeCertificates(directory, { nodes: wanted, clients, days });
+  const namesNodes = nodes !== undefined || named.length > 0;
+  const isSelective = command.getOptionValueSource("days") !== "default" && (namesNodes || client !== undefined);
+  /** With --days, a line that names some holders leaves the existing certificates of the others alone. */
+  const isKept = (holder: string) => {
+    const kept = isSelective ? certificateOf(directory, holder) : undefined;
+    if (kept !== undefined && Date.parse(kept.validTo) < Date.now() + (days - 1) * DAY_MS)
+      tell(`warning: ${holder}.pem is not renewed, because it is not named. It expires on ${kept.validTo}`);
+    return kept !== undefined;
+  };
+  const files = makeCertificates(directory, {
+    nodes: wanted.filter(({ id }) => namesNodes || !isKept(holderOf(id))),
+    clients: clients.filter((name) => client !== undefined || !isKept(name)),
+    days,
+  });
   if (json === true) sayJson({ files });
   else for (const file of files) say(file);
 }

@@ -96,6 +96,11 @@ export function issue(authority: X509Certificate, authorityKey: KeyObject, subje
   return { certificate, key: pemOf(privateKey) };
 }
 
+/** The days for which a certificate was issued. */
+export function daysOf({ validFrom, validTo }: X509Certificate): number {
+  return Math.round((Date.parse(validTo) - Date.parse(validFrom) - SLACK_MS) / DAY_MS);
+}
+
 interface Body {
   readonly subject: Uint8Array;
   readonly issuer: Uint8Array;

@@ -21,7 +21,7 @@ import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
 import { tell, UsageError } from "../process/output.js";
-import { DAY_MS, type Issued, issue, makeAuthority } from "./certificate.js";
+import { DAY_MS, daysOf, type Issued, issue, makeAuthority } from "./certificate.js";
 
 export const CLIENT = "client";
 const AUTHORITY = "ca";
@@ -105,6 +105,15 @@ export function holdersIn(directory: string): Holders {
   return { nodes, clients };
 }
 
+/** A holder's certificate; undefined if it has none that can be read. */
+export function certificateOf(directory: string, holder: string): X509Certificate | undefined {
+  try {
+    return certificatesIn(readTextFile(filesOf(directory, holder).cert))[0];
+  } catch {
+    return undefined;
+  }
+}
+
 /** The names and addresses in a certificate, without those of a node's own machine. */
 function hostsOf({ subjectAltName = "" }: X509Certificate): string[] {
   const others = subjectAltName.split(", ").filter((name) => !OWN_NAMES.includes(name));
@@ -138,6 +147,11 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
     .sort((one, other) => Date.parse(other.validTo) - Date.parse(one.validTo));
   if (authority === undefined) throw new UsageError(`${key} is not the key of an authority in ${cert}: put that back`);
   checkAuthorityEnd(cert, authority, days);
+  for (const holder of [...nodes.map(({ id }) => holderOf(id)), ...clients]) {
+    const earlier = certificateOf(directory, holder);
+    const issued = earlier === undefined ? days : daysOf(earlier);
+    if (issued !== days) tell(`warning: ${holder}.pem was issued for ${issued} days, and is renewed for ${days}`);
+  }
   for (const { hosts, id } of nodes) {
     const subject = { name: holderOf(id), hosts: [...OWN_HOSTS, ...hosts], uris: [nodeName(id)], days };
     written.push(...write(directory, holderOf(id), issue(authority, authorityKey, subject)));
