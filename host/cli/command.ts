@@ -1,7 +1,7 @@
 /** The `metalraft` command, as a process. */
 
-import { survivePipes } from "./process/output.js";
+import { guardOutput } from "./process/output.js";
 import { runCommand } from "./program.js";
 
-survivePipes();
+guardOutput();
 await runCommand(process.argv.slice(2));

@@ -1,9 +1,9 @@
 /** A command's output: results on standard output, progress and errors on standard error. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, fstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { codeOf, describeUncaughtFileError, reasonOf } from "../../base/fs-errors.js";
+import { codeOf, describeFileError, describeUncaughtFileError, reasonOf } from "../../base/fs-errors.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
 
 export { sentence, UsageError };
@@ -35,15 +35,30 @@ export function sayFailure(error: unknown, asJson: boolean, explain = (message: 
 }
 
 /**
- * Ignores a closed pipe on the output, so that the command is carried out even if its reader stops early, as `head`
- * does.
+ * Makes the process fail if a part of its results cannot be written. The command is still carried out, so it is never
+ * cut off in the middle of a change. A reader that stops early, as `head` does, is no failure, and neither is lost
+ * progress.
  */
-export function survivePipes(): void {
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", (error) => {
-      if (codeOf(error) !== "EPIPE") throw error;
-    });
-  }
+export function guardOutput(): void {
+  const { stderr, stdout } = process;
+  let hasFailed = false;
+  stderr.on("error", () => undefined);
+  stdout.on("error", (error) => {
+    if (codeOf(error) === "EPIPE" || hasFailed) return;
+    hasFailed = true;
+    tell(describeFileError("write", "the output", error));
+    process.once("exit", () => (process.exitCode = 1));
+  });
+  if (!fstatSync(stdout.fd).isFile()) return;
+  // Node's stream for a file ignores a short write, which is how a disk reports that it has just filled up.
+  stdout._write = (chunk: Buffer, _, done) => {
+    try {
+      writeFileSync(stdout.fd, chunk);
+    } catch (error) {
+      return done(error as Error);
+    }
+    done();
+  };
 }
 
 /** package.json, relative to host/cli/ of the sources and to dist/host/cli/ of the package. */
