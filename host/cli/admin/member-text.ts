@@ -1,9 +1,11 @@
 /** Formats members for people. */
 
+import { escapeControls } from "../../base/text.js";
 import type { MemberBody, MembersBody } from "../../client/admin-body.js";
 
-/** Rows under headings, in columns. */
-export function columns(rows: readonly (readonly string[])[]): string[] {
+/** Rows under headings, in columns. Control characters are escaped. */
+export function columns(cells: readonly (readonly string[])[]): string[] {
+  const rows = cells.map((row) => row.map(escapeControls));
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   return rows.map((row) =>
     row

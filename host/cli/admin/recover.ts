@@ -3,7 +3,7 @@
  */
 
 import { Command } from "#included/commander";
-import { shellWord } from "../../base/text.js";
+import { escapeControls, shellWord } from "../../base/text.js";
 import { MemberRole } from "../../core/abi.js";
 import { describeRanges } from "../../node/repair/inventory.js";
 import type { StoppedState } from "../../node/stopped-node.js";
@@ -84,7 +84,8 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);
-    for (const line of [...warning(own, flags, state, record), ...storeWarning(state.store)]) tell(line);
+    for (const line of [...warning(own, flags, state, record), ...storeWarning(state.store)])
+      tell(escapeControls(line));
     const report = { id: own, ...describe(state), ...state.store };
     if (flags.yes !== true) {
       tell("nothing was changed. If this is what you want, repeat the command with --yes");

@@ -1,6 +1,6 @@
 /** `metalraft inspect FILE` for a backup: checks all of it, and says whose state it holds and how to read that. */
 
-import { escapeControls, shellWord } from "../../base/text.js";
+import { shellWord } from "../../base/text.js";
 import { isStoreImage } from "../../kv/restored-image.js";
 import { openAnyBackup } from "../../member/backup-file.js";
 import { decodeLabel } from "../../member/backup-label.js";
@@ -21,7 +21,7 @@ export async function inspectBackup(file: string, asJson: boolean, flag: string 
     if (flag !== undefined) throw new UsageError(`--${flag} needs a data directory, and ${file} is a backup. ${hint}`);
     const facts = { ...owner, ...backup.info, checksums: "correct" };
     if (asJson) return sayJson(facts);
-    const rows = Object.entries(facts).map(([name, value]) => [name, escapeControls(String(value))]);
+    const rows = Object.entries(facts).map(([name, value]) => [name, String(value)]);
     for (const line of [...columns(rows), "", hint]) say(line);
   } finally {
     backup.close();

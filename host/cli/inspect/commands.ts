@@ -4,16 +4,20 @@ import { isUtf8 } from "node:buffer";
 import { inspect } from "node:util";
 import { escapeControls } from "../../base/text.js";
 import { decodeCommand } from "../../kv/command.js";
-import { decodeRequest, isRequest } from "../../kv/request.js";
+import { unguarded } from "../../kv/guard.js";
+import { commandIn } from "../../kv/machine.js";
+import { decodeRequest, isRequest, kindOfRequest } from "../../kv/request.js";
 import { decodeData } from "../../machine/codec.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import type { ListedCommand } from "../../replica/inspection/inspection.js";
 import { inputOf, keyFieldsOf } from "../../replica/state/deduplication.js";
 import { decodeEntry, EntryKind, isEntry } from "../../replica/state/entry.js";
-import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
 
 /** The commands that are listed by default. */
 export const LISTED_COMMANDS = 50;
+
+/** The fields of a change of users that hold the hash of a password, or the key that signs tokens. */
+const SECRETS = ["password", "secret"];
 
 /** A decoded command; undefined for an entry without a command. */
 type Decoded = Omit<ListedCommand, "index"> | undefined;
@@ -34,13 +38,20 @@ export function listCommands(stored: DirectoryReader, from: number | undefined, 
 }
 
 function decode({ record }: DirectoryReader, bytes: Uint8Array): Decoded {
+  let isAboutUsers = false;
   try {
     if (record.kind === "replica") return replicaCommand(bytes);
-    if (record.kind === "server") return storeCommand(bytes);
+    const command = commandIn(unguarded(bytes).entry);
+    // The directory of a server may have lost its record.
+    isAboutUsers = kindOfRequest(command) === "rules";
+    if (record.kind === "server" || isAboutUsers) return storeCommand(command);
   } catch {
     // A later release may have written it.
   }
-  return { name: "bytes", input: Buffer.from(bytes).toString("hex") };
+  return {
+    name: "bytes",
+    input: isAboutUsers && record.kind === "server" ? undefined : Buffer.from(bytes).toString("hex"),
+  };
 }
 
 function replicaCommand(bytes: Uint8Array): Decoded {
@@ -51,21 +62,19 @@ function replicaCommand(bytes: Uint8Array): Decoded {
   return entry.kind === EntryKind.KEYED_COMMAND ? { ...command, key: keyFieldsOf(entry).key } : command;
 }
 
-function storeCommand(bytes: Uint8Array): Decoded {
-  const envelope = isEnvelope(bytes) ? decodeEnvelope(bytes) : { command: bytes };
-  if (!("command" in envelope)) return undefined;
-  const { command } = envelope;
+function storeCommand(command: Uint8Array): Decoded {
+  if (command.length === 0) return undefined;
   const { kind, ...fields } = isRequest(command) ? decodeRequest(command).asked : decodeCommand(command);
-  // A change of the users may hold the hash of a password.
-  return { name: kind, input: kind === "rules" ? undefined : withText(fields) };
+  return { name: kind, input: withText(fields) };
 }
 
-/** Replaces the bytes in a value with text wherever they are UTF-8, as most keys and values are. */
+/** Replaces the bytes in a value with text wherever they are UTF-8, as most keys and values are. Omits secrets. */
 function withText(value: unknown): unknown {
   if (value instanceof Uint8Array) return isUtf8(value) ? Buffer.from(value).toString() : value;
   if (Array.isArray(value)) return value.map(withText);
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withText(field)]));
+  const shown = Object.entries(value).filter(([name]) => !SECRETS.includes(name));
+  return Object.fromEntries(shown.map(([name, field]) => [name, withText(field)]));
 }
 
 export function commandLine(command: ListedCommand): string {
@@ -90,7 +99,7 @@ export function callText(command: ListedCommand): string {
     );
   const { caller, error } = command;
   const by = caller === undefined ? "" : ` by ${brief(caller)}`;
-  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})${by}`;
+  const call = `${escapeControls(command.name)}(${command.input === undefined ? "" : brief(command.input)})${by}`;
   if ("error" in command)
     return `${call} throws ${brief(error instanceof Error ? Error.prototype.toString.call(error) : error)}`;
   if (command.skipped === true) return `${call} is skipped`;

@@ -1,6 +1,7 @@
 /** A command with commands below it, which all have the flags for a running cluster. */
 
 import { Command } from "#included/commander";
+import { escapeControls } from "../../base/text.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { say, sayJson } from "../process/output.js";
 
@@ -23,5 +24,5 @@ export function withFlags<Flags extends AdminFlags>(act: (flags: Flags, ...texts
 /** Prints the result. */
 export function sayDone({ json }: AdminFlags, done: Readonly<Record<string, unknown>>, text: string): void {
   if (json === true) sayJson(done);
-  else say(text);
+  else say(escapeControls(text));
 }

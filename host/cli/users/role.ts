@@ -2,6 +2,7 @@
 
 import { Command, InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
+import { escapeControls } from "../../base/text.js";
 import { NO_END, prefixEnd } from "../../kv/key-range.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { columns } from "../admin/member-text.js";
@@ -82,7 +83,7 @@ function kind(text: string): Kind {
 async function list(flags: AdminFlags): Promise<void> {
   const { roles } = await askAuth(flags, "role/list", {}, v.object({ roles: v.optional(v.array(v.string()), []) }));
   if (flags.json === true) sayJson({ roles });
-  else for (const role of roles) say(role);
+  else for (const role of roles) say(escapeControls(role));
 }
 
 async function get(flags: AdminFlags, role = ""): Promise<void> {
@@ -121,7 +122,7 @@ async function revoke(flags: RangeFlags, role = "", key = "", end?: string): Pro
     await changeAuth(flags, "role/revoke", { role, ...range });
   } catch (error) {
     if (!(error instanceof UsageError) || error.message !== NOT_GRANTED) throw error;
-    throw new UsageError(await whyNotGranted(flags, role, v.parse(rangeSchema, range)), error.kind);
+    throw new UsageError(escapeControls(await whyNotGranted(flags, role, v.parse(rangeSchema, range))), error.kind);
   }
   sayDone(flags, { role }, `role ${role} no longer has this permission`);
 }

@@ -2,6 +2,7 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { escapeControls } from "../../base/text.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { askPassword } from "../flags/ask-password.js";
 import { firstLine } from "../flags/user-flags.js";
@@ -59,14 +60,14 @@ function withPassword(command: Command): Command {
 async function list(flags: AdminFlags): Promise<void> {
   const { users } = await askAuth(flags, "user/list", {}, v.object({ users: v.optional(v.array(v.string()), []) }));
   if (flags.json === true) sayJson({ users });
-  else for (const name of users) say(name);
+  else for (const name of users) say(escapeControls(name));
 }
 
 async function get(flags: AdminFlags, name = ""): Promise<void> {
   const schema = v.object({ roles: v.optional(v.array(v.string()), []) });
   const { roles } = await askAuth(flags, "user/get", { name }, schema);
   if (flags.json === true) sayJson({ name, roles });
-  else for (const role of roles) say(role);
+  else for (const role of roles) say(escapeControls(role));
 }
 
 async function add(flags: PasswordFlags, name = ""): Promise<void> {
