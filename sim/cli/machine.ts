@@ -4,8 +4,10 @@ import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { reasonOf } from "../../host/base/fs-errors.js";
 import { shellWord } from "../../host/base/text.js";
 import { readTextFile } from "../../host/base/text-file.js";
+import { machineKindOf } from "../../host/cli/flags/machine-kind.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import { runWorkers } from "../campaign/pool.js";
 import { mergeCoverage } from "../simulate/checks/coverage.js";
@@ -24,6 +26,7 @@ import { Progress } from "./progress.js";
 const DEFAULT_RUNS = 200;
 const MINUTE = 60_000;
 const COUNT_WIDTH = 12;
+const MODULE_HINT = "give a module that exports the machine";
 
 /** The output of `metalraft sim --machine --json`. */
 export const machineReportSchema = v.object({
@@ -67,6 +70,7 @@ export async function simulateMachine(
   flags: HostFlags,
   isGiven: (flag: keyof HostFlags) => boolean,
 ): Promise<void> {
+  expectModule(file);
   if (flags.explore) expectPage();
   const overrides = {
     ...(isGiven("nodes") && { members: flags.nodes }),
@@ -107,6 +111,18 @@ export async function simulateMachine(
   if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
   sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
   if (flags.explore && failure.file !== undefined) await exploreFailure(failure.file);
+}
+
+/** Other commands also take a bundle or a .wasm file as `--machine`, but those have no place for invariants. */
+function expectModule(file: string): void {
+  const kind = machineKindOf(file);
+  if (kind === "bundle") throw new UsageError(`${file} is a directory: ${MODULE_HINT}, such as the source of a bundle`);
+  if (kind === "module") return;
+  throw new UsageError(
+    `${file} is a .wasm file: ${MODULE_HINT}. Write these lines into an .mjs file:\n` +
+      `  import { loadMachine } from "metalraft/replica";\n` +
+      `  export const machine = await loadMachine(${JSON.stringify(file)});`,
+  );
 }
 
 /** Prints a report with the verdict last, and sets the exit status. */
@@ -192,7 +208,8 @@ async function searchInWorkers(
       if (failure !== undefined) found.abort();
     },
     onDeath(_, error) {
-      throw error;
+      const reason = reasonOf(error);
+      throw /Unknown file extension(?!.*tsx)/.test(reason) ? new UsageError(`${reason}: ${MODULE_HINT}`) : error;
     },
   });
   if (first !== undefined || all === undefined) return first;

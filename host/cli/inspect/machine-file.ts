@@ -1,6 +1,6 @@
 /** The file of `metalraft inspect --machine`: a bundle, a `.wasm` machine, or a module that exports a machine under any name. */
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { codeOf, describeError } from "../../base/fs-errors.js";
@@ -10,6 +10,7 @@ import type { DirectoryReader } from "../../member/directory/reader.js";
 import { keptBundlesIn } from "../../replica/start/kept-bundles.js";
 import type { BundleCode } from "../../replica/state/bundles.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
+import { machineKindOf } from "../flags/machine-kind.js";
 import { UsageError } from "../process/output.js";
 
 const FORM = "give a bundle, a JavaScript module that exports the machine, or a .wasm file";
@@ -35,8 +36,9 @@ export async function loadCode(
 async function loadMachineFile(file: string, name: string): Promise<Machine> {
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}: ${FORM}`);
   try {
-    if (statSync(file).isDirectory()) return await loadBundle(file, { application: file, name });
-    if (/\.wasm$/i.test(file)) return (await loadMachine(file)) as Machine;
+    const kind = machineKindOf(file);
+    if (kind === "bundle") return await loadBundle(file, { application: file, name });
+    if (kind === "wasm") return (await loadMachine(file)) as Machine;
     const machine = findMachine(await import(pathToFileURL(resolve(file)).href), name);
     if (machine === undefined) throw new Error(`it exports no machine: ${FORM}`);
     return machine;
