@@ -132,6 +132,13 @@ export type AdminTransport = (node: SocketAddress, request: HttpRequest, timeout
 /** The address of a node. One that a user did not name comes with the identity of the cluster that listed it: it may be stale. */
 export interface NodeAddress extends SocketAddress {
   readonly identity?: string | undefined;
+  /** Only on a default address: a sentence that says where else a node may be. */
+  readonly hint?: string;
+}
+
+/** The advice if none of these nodes answers. */
+export function nodeAdvice([first]: readonly NodeAddress[]): string {
+  return `name one that runs with --node${first?.hint === undefined ? "" : `. ${first.hint}`}`;
 }
 
 /** The HTTP addresses in a list of members. */
@@ -182,7 +189,7 @@ export class AdminClient {
       }
     }
     if (refused !== undefined) return refused;
-    const reason = `no node answers (${problems.join("; ")}): name one that runs with --node`;
+    const reason = `no node answers (${problems.join("; ")}): ${nodeAdvice(this.nodes)}`;
     return { kind: "silent", reason, problems, isNobodyThere, mayBeDone };
   }
 

@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { errorSchema } from "../../client/admin-body.js";
-import { refusedWith, requestTo, timeoutHeaders, whyUnanswered } from "../../client/admin-client.js";
+import { nodeAdvice, refusedWith, requestTo, timeoutHeaders, whyUnanswered } from "../../client/admin-client.js";
 import { checkBackupName, openAnyBackup, partialNameOf, writeBackup } from "../../member/backup-file.js";
 import { BACKUP_PATH, BYTES_HEADER, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
@@ -57,7 +57,7 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
       if (leaderless?.kind === "no leader") throw new UsageError(`${problem}: ${QUORUM_HINT}`, leaderless.kind);
       const rejection = rejections.at(-1);
       if (rejection !== undefined) throw new UsageError(problem, rejection.kind);
-      throw new UsageError(`${problem}: name one that runs with --node`, "no answer");
+      throw new UsageError(`${problem}: ${nodeAdvice(nodesOf(flags))}`, "no answer");
     }
     tellOnce(`waiting for a leader, for up to ${flags.timeout} s`);
     await setTimeout(PAUSE_MS);

@@ -1,13 +1,16 @@
 /** The flags that all commands against a running cluster share. */
 
 import { type Command, Option } from "#included/commander";
-import { identifyAs, logInAs, presentToken } from "../../client/admin-client.js";
+import { identifyAs, logInAs, type NodeAddress, presentToken } from "../../client/admin-client.js";
 import { httpAddress, type ServiceAddress, wholeNumber } from "../flags/flags.js";
 import { addTlsFlags, clientCredentials, type TlsFlags } from "../flags/tls-flags.js";
 import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 
 /** Where the first node of `metalraft cluster` serves HTTP. */
 const DEFAULT_NODE = "127.0.0.1:8101";
+/** The addresses of docs/examples/starter. They are never tried, because a command must not reach a cluster by chance. */
+const STARTER_HINT =
+  "In a project from metalraft init, give --node 127.0.0.1:8201 for npm start, or 127.0.0.1:3011 for npm run cluster";
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 86_400;
 
@@ -55,6 +58,6 @@ async function introduce(flags: AdminFlags): Promise<void> {
 }
 
 /** The nodes to ask. */
-export function nodesOf({ node }: AdminFlags): ServiceAddress[] {
-  return [...(node ?? [httpAddress(DEFAULT_NODE)])];
+export function nodesOf({ node }: AdminFlags): (ServiceAddress & NodeAddress)[] {
+  return [...(node ?? [{ ...httpAddress(DEFAULT_NODE), hint: STARTER_HINT }])];
 }

@@ -4,9 +4,10 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { shellWord } from "../../base/text.js";
+import { FILE_MANAGER_FILES } from "../../machine/bundle/build.js";
 import { packageDirectory, say, tell, UsageError } from "../process/output.js";
 import { packCopy } from "./pack.js";
-import { starterFiles } from "./starter.js";
+import { MIN_NODE_API, starterFiles } from "./starter.js";
 
 const EXAMPLES = `
 Examples:
@@ -15,6 +16,10 @@ Examples:
 
 The project has a SQLite machine, a server with an outbox, a live page and tests. It gets a copy of this package in
 vendor/, so it also installs on other computers. The command needs npm, but no network.`;
+
+const COMPILER_NOTE =
+  "with this Node, npm install may compile SQLite, which takes minutes and needs Python, make and a C++ compiler. " +
+  "To avoid that, create the project with Node 22.14 or newer";
 
 export function initCommand(): Command {
   return new Command("init")
@@ -28,7 +33,7 @@ async function runInit(directory: string, { login }: { login?: boolean }): Promi
   if (directory === "") throw new UsageError("the directory's name is empty: give one such as my-app");
   const target = resolve(directory);
   mkdirSync(target, { recursive: true });
-  const [existing] = readdirSync(target);
+  const existing = readdirSync(target).find((name) => !FILE_MANAGER_FILES.includes(name));
   if (existing !== undefined)
     throw new UsageError(`"${directory}" is not empty, as it holds "${existing}": give a new or empty directory`);
 
@@ -42,5 +47,6 @@ async function runInit(directory: string, { login }: { login?: boolean }): Promi
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), content, { flag: "wx" });
   }
+  if (nodeApi < MIN_NODE_API) tell(COMPILER_NOTE);
   say(`Created ${target}. To run it:\n\n  cd ${shellWord(directory)}\n  npm install\n  npm run dev`);
 }

@@ -1,7 +1,8 @@
 /** The files of a new project: those of the starter, with its name, its copy of this package and its SQLite driver. */
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join, sep } from "node:path";
+import { basename, join, sep } from "node:path";
+import { FILE_MANAGER_FILES } from "../../machine/bundle/build.js";
 import { applyChanges } from "./changes.js";
 
 const STARTER = "docs/examples/starter";
@@ -9,7 +10,7 @@ const STARTER = "docs/examples/starter";
 const LOGIN = "docs/examples/starter-login";
 const LOGIN_CHANGES = "changes.diff";
 /** The starter has better-sqlite3 13, which comes compiled but needs this version of Node-API, from Node 22.14 on. */
-const MIN_NODE_API = 10;
+export const MIN_NODE_API = 10;
 /** The release for an older Node. Its install script downloads or compiles the driver. */
 const OLDER_DRIVER = "12.6.2";
 /** The starter's check of that version, with its comment. */
@@ -51,7 +52,7 @@ export function starterFiles(root: string, { archive, login, name, nodeApi }: Pr
 function readFiles(directory: string): Map<string, string> {
   const files = new Map<string, string>();
   for (const path of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
-    if (!statSync(join(directory, path)).isFile()) continue;
+    if (!statSync(join(directory, path)).isFile() || FILE_MANAGER_FILES.includes(basename(path))) continue;
     const text = readFileSync(join(directory, path), "utf8").replaceAll("\r\n", "\n");
     // npm would not pack .gitignore and .npmrc, so the starter spells them with an underscore.
     files.set(path.replace(/^_/, ".").replaceAll(sep, "/"), text);

@@ -91,4 +91,10 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
   await sees("Free seats: 12");
   await cluster.pressCtrlC();
   expect(cluster.output()).not.toMatch(/warning/i);
+
+  const own = `127.0.0.1:${port + 21}`;
+  const members = `1=${own},2=127.0.0.1:${port + 22},3=127.0.0.1:${port + 23}`;
+  const refusal = await terminal.run(`DATA=data/dev ID=1 MEMBERS=${members} npm start`, 1);
+  expect(refusal).toMatch(new RegExp(`ADDRESS=${own} .* JOIN=${own} `));
+  expect(refusal).not.toContain("    at ");
 });

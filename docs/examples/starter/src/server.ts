@@ -6,15 +6,21 @@ import { callHandler, startReplica } from "metalraft/replica";
 import { serveReplica } from "metalraft/server";
 import { machine, outboxCalls } from "./machine.ts";
 import { watchReadiness } from "./readiness.ts";
-import { settings } from "./settings.ts";
+import { settings, withVariables } from "./settings.ts";
 
 const log = (line: string) => console.log(`member ${settings.replica.id ?? 1}: ${line}`);
 const replica = await startReplica(machine, {
   ...settings.replica,
   onNotice({ kind, message }) {
     const isRoutine = ["connected", "disconnected", "connect-failed"].includes(kind);
-    if (settings.production || !isRoutine) log(`${kind}: ${message.replace(/^member \d+: /, "")}`);
+    if (settings.production || !isRoutine) log(`${kind}: ${withVariables(message.replace(/^member \d+: /, ""))}`);
   },
+}).catch((error: unknown) => {
+  // The data directory expects other members than the settings name. A stack trace would not help with that.
+  if (!(error instanceof RangeError && /a cluster of|has begun to join/.test(error.message))) throw error;
+  console.error(`${withVariables(error.message)}.`);
+  console.error("Each member needs its own ID and DATA. Without MEMBERS, it also needs its own ADDRESS.");
+  process.exit(1);
 });
 replica.on("leader", ({ isLeader }) => isLeader && log(`is the leader (process ${process.pid})`));
 

@@ -36,6 +36,11 @@ if (WEBHOOK && !(URL.canParse(WEBHOOK) && /^https?:\/\/[^@/]+(\/|$)/.test(WEBHOO
   throw new Error("WEBHOOK must be an http or https URL without a password: send credentials as a header in server.ts");
 const development = process.argv.includes("--development");
 
+/** MetalRaft's messages advise options of startReplica, such as `join: "host:port"`. Here, those are variables. */
+export function withVariables(message: string): string {
+  return message.replace(/\b(address|join): "([^"]*)"/g, (_, name: string, value) => `${name.toUpperCase()}=${value}`);
+}
+
 export const settings = {
   development,
   production: NODE_ENV === "production",

@@ -23,7 +23,7 @@ import type {
 } from "../../../kv/types.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { entryTexts } from "./entry-json.js";
-import { base64, newKey as newKeyText, text } from "./txn-json.js";
+import { base64, newKey as newKeyText, OPERATION_FORMS, text } from "./txn-json.js";
 
 /** The schema of a key. It has no length limit, because etcd's clients may have written longer keys. */
 const key = text;
@@ -61,7 +61,7 @@ const operation = v.union(
     v.strictObject({ delete: v.strictObject({ key }) }),
     v.strictObject({ delete: v.strictObject({ prefix: text }) }),
   ],
-  'an operation is {"get": {"key"}}, {"list": {"prefix"}}, {"put": {"key", "value" or "base64", perhaps "lease" as text}} or {"delete": {"key" or "prefix"}}',
+  OPERATION_FORMS,
 );
 const operations = v.optional(v.array(operation), []);
 const transaction = v.strictObject({

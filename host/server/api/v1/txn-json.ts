@@ -17,6 +17,9 @@ import { describeIssue } from "../../net/http/json-error.js";
 import { ANY_LENGTH, checkKey } from "../../net/http/request-target.js";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+/** The error for a bad operation. It also lists those of rich-transaction.ts, because a misspelled one ends up here. */
+export const OPERATION_FORMS =
+  'an operation is {"get": {"key"}}, {"list": {"prefix"}}, {"put": {"key", "value" or "base64", perhaps "lease" as text}} or {"delete": {"key" or "prefix"}}';
 
 function keyUpTo(bytes: number) {
   return v.pipe(
@@ -54,8 +57,8 @@ const comparison = v.union(
     v.strictObject({ key, modIndexIn: modIndexes }),
     v.strictObject({ key, modIndexNotIn: modIndexes }),
   ],
-  'a comparison is {"key", and one of "value" (text), "base64" (bytes), "absent": true, "modIndex": number, "modIndexIn": [numbers], ' +
-    '"modIndexNotIn": [numbers]}',
+  'a comparison is {"key", and one of "value" (text), "base64" (bytes), "absent": true, "revision": number, ' +
+    '"modIndex": number, "modIndexIn": [numbers], "modIndexNotIn": [numbers]}',
 );
 const operation = v.union(
   [
@@ -63,7 +66,7 @@ const operation = v.union(
     v.strictObject({ put: v.strictObject({ key: newKey, base64 }) }),
     v.strictObject({ delete: v.strictObject({ key }) }),
   ],
-  'an operation is {"put": {"key", and "value" (text) or "base64" (bytes)}} or {"delete": {"key"}}',
+  OPERATION_FORMS,
 );
 const transaction = v.strictObject({ compare: v.optional(v.array(comparison), []), then: v.array(operation) });
 

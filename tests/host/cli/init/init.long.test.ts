@@ -1,7 +1,7 @@
 /** `metalraft init`. The tests in tests/runtimes/starter/ install and run the project. */
 
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { starterFiles } from "../../../../host/cli/init/starter.js";
@@ -11,7 +11,12 @@ import { runCli, temporaryDirectory } from "../../../support/processes/harness.j
 
 it("gives the project all files of the package, and no install script", { timeout: 300_000 }, async () => {
   const cwd = temporaryDirectory();
-  expect((await runCli(["init", "My App"], { cwd })).stdout).toMatch(/cd ["']My App["']/);
+  mkdirSync(join(cwd, "My App"));
+  writeFileSync(join(cwd, "My App/.DS_Store"), "");
+  const { stderr, stdout } = await runCli(["init", "My App"], { cwd });
+  expect(stdout).toMatch(/cd ["']My App["']/);
+  expect(stderr.includes("C++ compiler")).toBe(Number(process.versions["napi"]) < 10);
+  expect(readFileSync(join(cwd, "My App/.gitignore"), "utf8")).toContain(".DS_Store");
   const { dependencies, name } = JSON.parse(readFileSync(join(cwd, "My App/package.json"), "utf8"));
   expect(name).toBe("my-app");
   expect(dependencies.metalraft).toMatch(/^file:vendor\/metalraft-[\d.]+-\w{8}\.tgz$/);
