@@ -23,6 +23,8 @@ export interface GroupTransportStats {
 export type Concern = (group: number, peer: NodeId) => boolean;
 
 export class GroupTransport {
+  /** @internal */
+  readonly queueLimits: Transport["queueLimits"];
   readonly #transport: Transport;
   readonly #concerns: Concern;
   readonly #outbox: Outbox;
@@ -35,6 +37,7 @@ export class GroupTransport {
   /** @param schedule runs a task when all groups have flushed. Default: in the next tick */
   constructor(transport: Transport, concerns: Concern, schedule: (task: () => void) => void = setImmediate) {
     this.#transport = transport;
+    this.queueLimits = transport.queueLimits ?? {};
     this.#concerns = concerns;
     this.#outbox = new Outbox((to, bytes) => transport.send(to, bytes), schedule);
   }
@@ -122,12 +125,14 @@ class Port implements Transport {
   readonly #transport: GroupTransport;
   readonly #group: number;
   readonly maxMessageBytes: number;
+  readonly queueLimits: Transport["queueLimits"];
   events: TransportEvents | undefined;
 
   constructor(transport: GroupTransport, group: number) {
     this.#transport = transport;
     this.#group = group;
     this.maxMessageBytes = transport.maxMessageBytes;
+    this.queueLimits = transport.queueLimits;
   }
 
   connectedPeers(): readonly NodeId[] | undefined {

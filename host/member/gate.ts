@@ -46,6 +46,10 @@ export class GatedTransport implements Transport {
     return this.#inner.maxMessageBytes ?? Number.POSITIVE_INFINITY;
   }
 
+  get queueLimits(): Transport["queueLimits"] {
+    return this.#inner.queueLimits;
+  }
+
   get commandHold(): Promise<void> | undefined {
     return this.#inner.commandHold;
   }

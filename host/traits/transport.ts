@@ -34,6 +34,12 @@ export interface Transport {
    * refuses commands that would need longer messages.
    */
   readonly maxMessageBytes?: number;
+  /**
+   * The limits of the send queue for one peer, as far as they are known. Transports that share their queues must give
+   * the same object.
+   * @internal
+   */
+  readonly queueLimits?: { readonly maxQueueMessages?: number; readonly maxQueueBytes?: number } | undefined;
   /** While this is a promise, no command may enter the log. A proposal waits for it once, and is refused as busy if there is another. */
   readonly commandHold?: Promise<void> | undefined;
   /** The peers with an open connection, if the transport knows. A stopping leader hands over to one of them. */

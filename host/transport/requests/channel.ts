@@ -1,8 +1,10 @@
 /** The state that the requesting and the responding side share: the way to the peers, and the memory budget. */
 
+import { repeat } from "../../base/runtime.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import { Download } from "./download.js";
 import { type Endpoint, encodePacket, PACKET_HEADER_BYTES, type Packet } from "./format.js";
+import { BASE_BYTES, Window } from "./window.js";
 
 /** The longest payload of a request or a response, in bytes. */
 export const MAX_PAYLOAD_BYTES = 32 << 20;
@@ -12,21 +14,23 @@ const MAX_BUFFERED_BYTES = 4 * MAX_PAYLOAD_BYTES;
 const MAX_PACKET_BYTES = 64 << 10;
 /** The size of the fragments of a longer payload. On a slow link, they show progress, and let heartbeats pass. */
 const FRAGMENT_BYTES = 16 << 10;
-/** The limits on the fragments in flight. They must leave room in a send queue, or in a datagram socket's buffer. */
-const MAX_WINDOW_BYTES = 2 << 20;
-const DATAGRAM_WINDOW_BYTES = 192 << 10;
-const DATAGRAM_WINDOW_FRAGMENTS = 16;
-/** Concurrent transfers share at most this much, which is half of a default send queue. */
-const SHARED_WINDOW_BYTES = 8 << 20;
-/** The smallest window of an urgent transfer. */
-const URGENT_WINDOW_BYTES = 192 << 10;
+/** The limits on one download's fragments in flight. Datagrams must fit into a socket's buffer. */
+const MAX_DOWNLOAD_BYTES = 2 << 20;
+const MAX_DOWNLOAD_DATAGRAMS = 16;
+/** The share of a send queue that fragments may fill. The rest is for Raft's messages. */
+const QUEUE_SHARE = 3 / 4;
+/** The ms between offers of a payload that is not being fetched. */
+const OFFER_MS = 500;
 const DEFAULT_ELECTION_TIMEOUT = 1000;
 const STALL_TIMEOUTS = 5;
 
 export const EMPTY = new Uint8Array(0);
 
+/** The windows by peer. Groups on one transport share its queues, and so its windows. */
+const WINDOWS = new WeakMap<object, Map<NodeId, Window>>();
+
 export interface ChannelOptions extends Endpoint {
-  readonly transport: Pick<Transport, "send" | "maxMessageBytes">;
+  readonly transport: Pick<Transport, "send" | "maxMessageBytes" | "queueLimits">;
   /** The only source of timers and randomness. */
   readonly runtime: {
     after(ms: number, task: () => void): () => void;
@@ -97,6 +101,17 @@ export class Channel {
     this.#send({ type, code, peer, requestId, total: payload.length, offset, fragment });
   }
 
+  /**
+   * Sends a payload's first fragment. If it has more, offers of this type follow, in case the first is lost.
+   * @returns a function that stops the offers
+   */
+  begin(outgoing: Outgoing, offerType: number): (() => void) | undefined {
+    const { fragmentBytes, payload } = outgoing;
+    this.sendFragment(outgoing, 0);
+    if (payload.length <= fragmentBytes) return undefined;
+    return repeat(this.runtime, OFFER_MS, () => this.sendFragment({ ...outgoing, type: offerType }, payload.length));
+  }
+
   /** Asks the sender of `first` for another fragment. */
   fetch(type: number, { peer, requestId, total }: Packet, offset: number): void {
     this.#send({ type, code: 0, peer, requestId, total, offset, fragment: EMPTY });
@@ -104,30 +119,38 @@ export class Channel {
 
   /**
    * Fetches the rest of the payload that begins with `first`.
-   * @param isUrgent whether an application's deadline may depend on it. It then does not slow down for heartbeats
+   * @param isUrgent whether it is a request, or an application's deadline depends on it
    */
   download(type: number, first: Packet, isUrgent: boolean, ended: (payload: Uint8Array | undefined) => void): Download {
     const { electionTimeout = DEFAULT_ELECTION_TIMEOUT, now = () => performance.now() } = this.#options;
     const hasDatagrams = this.fragmentBytes + PACKET_HEADER_BYTES < MAX_PACKET_BYTES;
-    const datagramWindow = Math.min(DATAGRAM_WINDOW_BYTES, DATAGRAM_WINDOW_FRAGMENTS * first.fragment.length);
+    const datagramBytes = Math.min(BASE_BYTES, MAX_DOWNLOAD_DATAGRAMS * first.fragment.length);
     return new Download(first, {
+      runtime: this.runtime,
       now,
       electionTimeout,
       stallMs: this.stallMs,
-      minWindow: isUrgent ? URGENT_WINDOW_BYTES : 0,
-      maxWindow: () => (hasDatagrams ? datagramWindow : this.#windowShare(first.total)),
-      after: (ms, task) => this.runtime.after(ms, task),
+      window: this.#windowOf(first.peer, now(), hasDatagrams),
+      isUrgent,
+      maxBytes: hasDatagrams ? datagramBytes : MAX_DOWNLOAD_BYTES,
       fetch: (offset) => this.fetch(type, first, offset),
       ended,
     });
   }
 
-  /** The largest window for a payload of this size, by its part of all reserved bytes. */
-  #windowShare(bytes: number): number {
-    // A send queue is only known to have room for one message of the largest size.
-    const { maxMessageBytes = SHARED_WINDOW_BYTES } = this.#options.transport;
-    const share = (Math.min(SHARED_WINDOW_BYTES, maxMessageBytes) * bytes) / this.#buffered;
-    return Math.min(MAX_WINDOW_BYTES, Math.max(URGENT_WINDOW_BYTES, share));
+  /** A window is forgotten after a pause, because the link may have changed. */
+  #windowOf(peer: NodeId, now: number, hasDatagrams: boolean): Window {
+    const { maxMessageBytes = Number.POSITIVE_INFINITY, queueLimits } = this.#options.transport;
+    const windows = WINDOWS.get(queueLimits ?? this) ?? new Map<NodeId, Window>();
+    WINDOWS.set(queueLimits ?? this, windows);
+    for (const [each, window] of windows) if (window.isUnusedSince(now - this.stallMs)) windows.delete(each);
+    // The peer is assumed to have the same queue. An unknown one has room for a message of the largest size.
+    const assumed = hasDatagrams ? Number.POSITIVE_INFINITY : Math.max(BASE_BYTES, maxMessageBytes);
+    const { maxQueueBytes, maxQueueMessages = Number.POSITIVE_INFINITY } = queueLimits ?? {};
+    const maxBytes = maxQueueBytes === undefined ? assumed : QUEUE_SHARE * maxQueueBytes;
+    const window = windows.get(peer) ?? new Window(maxBytes, QUEUE_SHARE * maxQueueMessages);
+    windows.set(peer, window);
+    return window;
   }
 
   #send(packet: Packet): void {

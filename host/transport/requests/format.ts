@@ -41,6 +41,12 @@ export const PacketType = {
   FETCH_REQUEST: 0x42,
   /** Asks for the response's fragment at the offset. An offset at the payload's end says that the response has arrived. */
   FETCH_RESPONSE: 0x43,
+  /**
+   * An *offer* repeats a payload's length while nothing is fetched. A receiver that lacks the first fragment then
+   * fetches it. Releases up to 1.2.0 ignore offers.
+   */
+  OFFER_REQUEST: 0x44,
+  OFFER_RESPONSE: 0x45,
 } as const;
 
 /**

@@ -20,6 +20,9 @@ export { RequestKind } from "./format.js";
 export { PeerRequestError, type PeerRequestFailure, type RequestOptions } from "./requester.js";
 export type { RequestHandler } from "./responder.js";
 
+const FOR_RESPONDER: readonly number[] = [PacketType.REQUEST, PacketType.OFFER_REQUEST, PacketType.FETCH_RESPONSE];
+const FOR_REQUESTER: readonly number[] = [PacketType.RESPONSE, PacketType.OFFER_RESPONSE, PacketType.FETCH_REQUEST];
+
 /**
  * @example
  * node.requests.handle(RequestKind.APPLICATION, (request) => request.toReversed());
@@ -66,10 +69,9 @@ export class PeerRequests {
   receive(message: Uint8Array): boolean {
     if (!isPacket(message)) return false;
     const packet = this.#isClosed ? undefined : decodePacket(this.#own, message);
-    const type = packet?.type;
     if (packet === undefined) return true;
-    if (type === PacketType.REQUEST || type === PacketType.FETCH_RESPONSE) this.#responder.receive(packet);
-    else if (type === PacketType.RESPONSE || type === PacketType.FETCH_REQUEST) this.#requester.receive(packet);
+    if (FOR_RESPONDER.includes(packet.type)) this.#responder.receive(packet);
+    else if (FOR_REQUESTER.includes(packet.type)) this.#requester.receive(packet);
     return true;
   }
 

@@ -54,6 +54,7 @@ interface Call {
   readonly reject: (error: PeerRequestError) => void;
   readonly abort: () => void;
   cancelTimer: (() => void) | undefined;
+  stopOffers: (() => void) | undefined;
   hasProbed: boolean;
   download: Download | undefined;
 }
@@ -87,22 +88,30 @@ export class Requester {
         reject,
         abort,
         cancelTimer: undefined,
+        stopOffers: undefined,
         hasProbed: false,
         download: undefined,
       };
       this.#wait(call, 0);
       signal?.addEventListener("abort", abort);
       this.#calls.set(requestId, call);
-      this.#channel.sendFragment(request, 0);
+      call.stopOffers = this.#channel.begin(request, PacketType.OFFER_REQUEST);
     });
   }
 
-  /** Takes a RESPONSE or a FETCH_REQUEST. */
+  /** Takes a RESPONSE, an OFFER_RESPONSE or a FETCH_REQUEST. */
   receive(packet: Packet): void {
     const call = this.#calls.get(packet.requestId);
     if (call?.request.peer !== packet.peer) return;
+    // Offers and their fetches are no progress, or a link that loses all large packets would keep the call for ever.
+    if (packet.type === PacketType.OFFER_RESPONSE) {
+      if (call.download === undefined) this.#channel.fetch(PacketType.FETCH_RESPONSE, packet, 0);
+      return;
+    }
     if (packet.type === PacketType.FETCH_REQUEST) {
       if (packet.offset < call.request.payload.length) this.#channel.sendFragment(call.request, packet.offset);
+      if (packet.offset === 0) return;
+      call.stopOffers?.();
     } else if (call.download !== undefined) call.download.add(packet);
     else if (packet.code !== ResponseStatus.OK) this.#refused(call, packet);
     else if (isFirst(packet)) this.#beginResponse(call, packet);
@@ -183,8 +192,9 @@ export class Requester {
     call.reject(new PeerRequestError(reason, message));
   }
 
-  #end({ abort, cancelTimer, download, options, request }: Call): void {
+  #end({ abort, cancelTimer, download, options, request, stopOffers }: Call): void {
     this.#calls.delete(request.requestId);
+    stopOffers?.();
     cancelTimer?.();
     options.signal?.removeEventListener("abort", abort);
     download?.cancel();

@@ -3,7 +3,7 @@
 import type { NodeId } from "../../traits/transport.js";
 import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
 import type { Download } from "./download.js";
-import { type Packet, PacketType, PROBE_KIND, RequestKind, ResponseStatus } from "./format.js";
+import { type Packet, PacketType, PROBE_KIND, ResponseStatus } from "./format.js";
 
 const MAX_CONTEXTS = 4096;
 
@@ -24,6 +24,7 @@ interface RequestContext {
   /** A response of several fragments, which is kept until it has been fetched. */
   response?: Outgoing;
   cancelExpiry?: () => void;
+  stopOffers?: (() => void) | undefined;
 }
 
 export class Responder {
@@ -40,7 +41,7 @@ export class Responder {
     this.#handlers.set(kind, handler);
   }
 
-  /** Takes a REQUEST or a FETCH_RESPONSE. */
+  /** Takes a REQUEST, an OFFER_REQUEST or a FETCH_RESPONSE. */
   receive(packet: Packet): void {
     const key = `${packet.peer}/${packet.requestId}`;
     const context = this.#contexts.get(key);
@@ -49,6 +50,8 @@ export class Responder {
       if (context?.response === undefined || packet.total === 0) return;
       if (packet.offset < context.response.payload.length) this.#serve(context, context.response, packet.offset);
       else this.#end(context);
+    } else if (packet.type === PacketType.OFFER_REQUEST) {
+      if (context === undefined) this.#channel.fetch(PacketType.FETCH_REQUEST, packet, 0);
     } else if (packet.code === PROBE_KIND && context?.response !== undefined) {
       this.#channel.sendFragment(this.#response(context, ResponseStatus.UNSUPPORTED, EMPTY), 0);
     } else if (context !== undefined) context.download?.add(packet);
@@ -71,8 +74,7 @@ export class Responder {
       this.#contexts.set(key, context);
       if (fragment.length === total) void this.#run(context, handler, new Uint8Array(fragment));
       else {
-        const isUrgent = first.code >= RequestKind.APPLICATION;
-        context.download = this.#channel.download(PacketType.FETCH_REQUEST, first, isUrgent, (request) => {
+        context.download = this.#channel.download(PacketType.FETCH_REQUEST, first, true, (request) => {
           context.download = undefined;
           if (request === undefined) this.#end(context);
           else void this.#run(context, handler, request);
@@ -97,14 +99,21 @@ export class Responder {
     else if (!this.#reserve(context, payload.length)) this.#finish(context, ResponseStatus.BUSY);
     else {
       context.response = this.#response(context, status, payload);
-      this.#serve(context, context.response, 0);
+      this.#keep(context);
+      context.stopOffers = this.#channel.begin(context.response, PacketType.OFFER_RESPONSE);
     }
   }
 
   #serve(context: RequestContext, response: Outgoing, offset: number): void {
+    if (offset > 0) context.stopOffers?.();
+    this.#keep(context);
+    this.#channel.sendFragment(response, offset);
+  }
+
+  /** Keeps a response until its receiver would have given up. */
+  #keep(context: RequestContext): void {
     context.cancelExpiry?.();
     context.cancelExpiry = this.#channel.runtime.after(this.#channel.stallMs, () => this.#end(context));
-    this.#channel.sendFragment(response, offset);
   }
 
   /** Sends a response of one packet. */
@@ -128,6 +137,7 @@ export class Responder {
     this.#contexts.delete(context.key);
     context.download?.cancel();
     context.cancelExpiry?.();
+    context.stopOffers?.();
     this.#channel.release(context.reserved);
   }
 }

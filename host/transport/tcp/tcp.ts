@@ -140,6 +140,11 @@ export class TcpTransport implements Transport {
     return this.#context.limits.maxMessageBytes;
   }
 
+  /** @internal */
+  get queueLimits(): Transport["queueLimits"] {
+    return this.#context.limits;
+  }
+
   /**
    * Where this node listens, in the form that `addPeer` takes. If port 0 was requested, this has the one that the
    * system chose.

@@ -169,4 +169,41 @@ describe("peer requests on each transport", () => {
     const payload = randomBytes(300_000);
     expect(isSame(await one.requests.request(2, ECHO, payload, { timeout: 25_000 }), payload)).toBe(true);
   });
+
+  /** Two hosts of groups over TCP. Returns the first host's requests in each group, and a count of dropped messages. */
+  async function hosts(groups: number, limits: object, handler: () => Uint8Array) {
+    const start = async (id: number) => {
+      const tcp = new TcpTransport({ ...socket(id), ...limits });
+      const shared = new GroupTransport(tcp, () => true);
+      await shared.start();
+      onTestFinished(() => shared.stop());
+      const all = Array.from({ length: groups }, (_, group) => {
+        const transport = shared.port(group);
+        const requests = new PeerRequests({ cluster, group, id, transport, runtime: EVENT_LOOP });
+        void transport.start({ message: (bytes) => void requests.receive(bytes), unreachable: () => undefined });
+        requests.handle(ECHO, handler);
+        onTestFinished(() => requests.close());
+        return requests;
+      });
+      return { all, tcp };
+    };
+    const [one, two] = [await start(1), await start(2)];
+    one.tcp.addPeer(2, two.tcp.address ?? "");
+    await vi.waitUntil(() => one.tcp.connectedPeers()?.length, { timeout: 20_000 });
+    return { all: one.all, dropped: () => one.tcp.stats.dropped + two.tcp.stats.dropped };
+  }
+
+  it.each([60, 100])("%i payloads of 1 MiB pass a send queue of 1.1 MB", async (count) => {
+    const { all } = await hosts(1, { maxQueueBytes: 1_100_000, maxMessageBytes: 1 << 20 }, () => Uint8Array.of(7));
+    const payload = new Uint8Array(1 << 20);
+    const requests = Array.from({ length: count }, () => all[0]?.request(2, ECHO, payload));
+    expect(await Promise.all(requests)).toEqual(new Array(count).fill(Uint8Array.of(7)));
+  });
+
+  it("the transfers of all groups together leave room in a short send queue", async () => {
+    const { all, dropped } = await hosts(4, { maxQueueMessages: 64 }, () => new Uint8Array(4 << 20));
+    const requests = all.map((each) => each.request(2, ECHO, Uint8Array.of(1), { timeout: 25_000 }));
+    for (const { length } of await Promise.all(requests)) expect(length).toBe(4 << 20);
+    expect(dropped()).toBe(0);
+  });
 });

@@ -1,6 +1,7 @@
 /** Peer requests on links of limited bandwidth, in virtual time. */
 
 import { expect, it, onTestFinished, vi } from "vitest";
+import { Header } from "../../../../host/core/abi.js";
 import { decodePacket, encodePacket, PacketType, PROBE_KIND } from "../../../../host/transport/requests/format.js";
 import { PeerRequests, RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { LostRequestError, type RequestOptions } from "../../../../host/transport/requests/requester.js";
@@ -11,11 +12,11 @@ import { VirtualClock } from "../../../support/clocks.js";
 function link(mbit: number, roundTrip: number, responseBytes: number, electionTimeout = 1000) {
   const clock = new VirtualClock(5);
   onTestFinished(() => clock.close());
-  const traffic = { packets: 0, bytes: 0, longestMs: 0, drops: (_packet: number) => false };
+  const traffic = { packets: 0, bytes: 0, longestMs: 0, drops: (_packet: number, _bytes: Uint8Array) => false };
   const make = (id: number) => {
     const line = new Line({ bytesPerMs: 125 * mbit, roundTrip, queueBytes: 16 << 20 });
     const send = (to: number, packet: Uint8Array) => {
-      if (traffic.drops(++traffic.packets)) return;
+      if (traffic.drops(++traffic.packets, packet)) return;
       const ms = line.send(performance.now(), packet.length) ?? 0;
       traffic.bytes += packet.length;
       traffic.longestMs = Math.max(traffic.longestMs, ms + roundTrip / 2);
@@ -73,6 +74,29 @@ it.each([
   await expect(ask(1, { probeInterval: 500, idleTimeout: 700 })).rejects.toThrow(LostRequestError);
 });
 
+it.each([
+  ["request", 1],
+  ["response", 2],
+])("the lost first fragment of a %s is offered again", async (part, lost) => {
+  const { ask, traffic } = link(10, 150, 600_000);
+  traffic.drops = (packet) => packet === lost;
+  expect(await ask(part === "request" ? 600_000 : 1)).toBe(600_000);
+});
+
+it.each([1, 600_000])("offers do not keep a request of %i bytes alive if all fragments are lost", async (bytes) => {
+  const { ask, traffic } = link(10, 150, 600_000);
+  traffic.drops = (_, { length }) => length > 1000;
+  await expect(ask(bytes)).rejects.toThrow("within 5000 ms");
+});
+
+it("a lost fragment is fetched again while the others go on", async () => {
+  const { ask, traffic } = link(1, 150, 600_000);
+  traffic.drops = (packet) => packet === 6;
+  expect(await ask(1)).toBe(600_000);
+  expect(performance.now()).toBeLessThan(600_000 / 125 + 3 * 150);
+  expect(traffic.bytes).toBeLessThan(1.02 * 600_000);
+});
+
 it("a lost first fragment is fetched again from a peer that knows no probes, like 1.1.0", async () => {
   const { ask, responder, traffic } = link(10, 150, 600_000);
   const receive = responder.receive.bind(responder);
@@ -83,7 +107,8 @@ it("a lost first fragment is fetched again from a peer that knows no probes, lik
     const ignored = packet.type === PacketType.REQUEST ? { code: RequestKind.APPLICATION } : { total: 600_000 };
     return receive(encodePacket({ cluster: 7n, group: 0, id: 1 }, { ...packet, ...ignored, peer: 2 }));
   });
-  traffic.drops = (packet) => packet === 2;
+  // It makes no offers either.
+  traffic.drops = (packet, bytes) => packet === 2 || bytes[Header.kind] === PacketType.OFFER_RESPONSE;
   expect(await ask(1, { probeInterval: 500, idleTimeout: 2000 })).toBe(600_000);
 });
 
