@@ -3,8 +3,7 @@
  * may be ahead of this member's log: the interpreter skips the entries that it covers.
  *
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
- * Each request leaves the link idle for a round trip. Where that matters, the receiver asks for many pieces under one
- * number.
+ * Each request leaves the link idle for a round trip, so the receiver asks for many pieces under one number.
  */
 
 import { describeError } from "../../base/fs-errors.js";
@@ -23,8 +22,6 @@ const PIECE_BYTES = 192 << 10;
 /** The limits of a response with many pieces. */
 const BATCH_BYTES = 4 << 20;
 const BATCH_PIECES = 16_384;
-/** A receiver asks for batches once a response has taken this many ms. */
-const SLOW_RESPONSE_MS = 5;
 /** Election timeouts without a message after which either side gives a transfer up. */
 const MAX_SILENCE = 4;
 /**
@@ -38,6 +35,7 @@ interface Request {
   readonly piece: number;
   /** The index of an entry that the state must include. */
   readonly index: number;
+  /** A receiver of 1.1.0 takes only single pieces. */
   readonly wantsBatch?: boolean;
   /** Set if the request only keeps the transfer alive. */
   readonly isKeepAlive?: boolean;
@@ -121,13 +119,10 @@ export class StateTransfer {
     let idle: number | undefined;
     const report = (more = "") =>
       progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}${more}`);
-    let wantsBatch = false;
     let askedAt = runtime.now();
-    const fetch = async () => {
+    const fetch = () => {
       askedAt = runtime.now();
-      const response = await this.#fetch(peer, { transfer, piece, index, wantsBatch }, report);
-      wantsBatch ||= runtime.now() - askedAt >= SLOW_RESPONSE_MS;
-      return response;
+      return this.#fetch(peer, { transfer, piece, index, wantsBatch: true }, report);
     };
     let failure: Response | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
