@@ -9,6 +9,7 @@
  * pace and notice the end of an outage.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import { uploadTimeOf } from "../uploads.js";
 import { BUSY_SHARE, type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
@@ -36,17 +37,29 @@ export interface AttemptRequest extends EndpointRequest {
   readonly onReply?: (reply: Reply) => void;
 }
 
-/** An open request. A silent one becomes overdue, and is awaited again if its member starts the query after all. */
+/**
+ * An open request. A member *starts* a query or a stream by sending the head of its response. A command has no start.
+ * A reply, a failure or an abort leads from each state to "ended".
+ *
+ *   sent ────── silence ──> overdue
+ *    │ start                   │ start
+ *   started <──────────────────┘
+ *    └───────── silence ──> stalled
+ */
 interface Attempt {
   readonly member: number;
-  state: "waiting" | "overdue" | "ended";
-  isStarted: boolean;
+  state: "sent" | "overdue" | "started" | "stalled" | "ended";
   /** The time from which no reply is expected any more, unless the member has started the query. */
   lostAt: number;
-  /** Resolves when the attempt leaves the state "waiting". */
+  /** The time from which an overdue attempt gives its connection up for a retry at its member. */
+  yieldsAt: number;
+  /** Resolves when the attempt is no longer awaited. */
   reply: Promise<Reply>;
   abort(): void;
 }
+
+const isAwaited = ({ state }: Attempt) => state === "sent" || state === "started";
+const isStarted = ({ state }: Attempt) => state === "started" || state === "stalled";
 
 /** A series of attempts. One is awaited at a time, and overdue ones may stay open. */
 export class Attempts {
@@ -55,19 +68,19 @@ export class Attempts {
   #lastMiss: string | undefined;
   #failures = 0;
   #timeouts = 0;
-  /** Whether the last failure was that of a slow schema or `authorize`, so that a longer silence is expected. */
-  #isCheckSlow = false;
   /**
-   * Whether the next upload goes without probes and extra time. Probes take turns at a round-robin load balancer too,
-   * so they can steer every upload to the same hung member.
+   * How the next attempt differs, after the last failure:
+   * - "patient": a schema or `authorize` was slow, so a longer silence is expected.
+   * - "unprobed": an upload goes without probes and extra time. Probes take turns at a round-robin load balancer too,
+   *   so they can steer every upload to the same hung member.
    */
-  #skipsProbes = false;
+  #mode: "usual" | "patient" | "unprobed" = "usual";
   #used = 0;
   /** The member for the next attempt, if it must not follow the client's other calls. */
   #next: number | undefined;
   /** The minimum ms for which the next attempt may be silent. */
   #nextSilence = 0;
-  /** The open attempts. At most one of them is in the state "waiting", and one for each member is overdue. */
+  /** The open attempts. At most one of them is awaited, and each member has at most one other. */
   readonly #attempts = new Set<Attempt>();
   /** By member, the time at which its `Retry-After` ends. */
   readonly #retryAt: number[] = [];
@@ -90,8 +103,8 @@ export class Attempts {
   async send(request: AttemptRequest): Promise<Reply> {
     const { runtime } = this.endpoints;
     const begun = runtime.now();
-    for (const each of this.#attempts) if (!each.isStarted && begun >= each.lostAt) each.abort();
-    const resumed = [...this.#attempts].find(({ state }) => state === "waiting");
+    for (const each of this.#attempts) if (!isStarted(each) && begun >= each.lostAt) each.abort();
+    const resumed = [...this.#attempts].find(isAwaited);
     const attempt = resumed ?? this.#open(this.#next ?? this.#chooseMember(), request);
     [this.#used, this.#next, this.#nextSilence] = [attempt.member, undefined, 0];
     const reply = await attempt.reply;
@@ -107,8 +120,7 @@ export class Attempts {
   succeeded(): void {
     this.#failures = 0;
     this.#timeouts = 0;
-    this.#isCheckSlow = false;
-    this.#skipsProbes = false;
+    this.#mode = "usual";
     this.#nextSilence = 0;
     this.#lastMiss = undefined;
   }
@@ -126,10 +138,11 @@ export class Attempts {
     const next = (this.#used + 1) % urls.length;
     this.#lastFailure = `${urls[this.#used]}: ${failure.message}`;
     if (isUnknownName(failure)) [this.#lastMiss, this.#next] = [this.#lastFailure, next];
-    // A slow check counts as a whole round of timeouts.
-    this.#isCheckSlow = failure.slow === true;
-    if (this.#isCheckSlow)
+    if (failure.slow === true) {
+      this.#mode = "patient";
+      // A slow check counts as a whole round of timeouts.
       this.#timeouts = Math.max(this.#timeouts + urls.length - 1, SLOW_CHECK_DOUBLINGS * urls.length);
+    } else if (this.#mode === "patient") this.#mode = "usual";
     if (endpoints.current === this.#used) endpoints.current = next;
     const pause = isUnknownName(failure)
       ? MISS_PAUSE_MS
@@ -154,7 +167,7 @@ export class Attempts {
   }
 
   #hasOverdue(member: number): boolean {
-    return [...this.#attempts].some((each) => each.member === member && each.state === "overdue");
+    return [...this.#attempts].some((each) => each.member === member && !isAwaited(each));
   }
 
   /** A member's time limit. It doubles when all members have exceeded it, so that slow commands complete too. */
@@ -168,12 +181,25 @@ export class Attempts {
     return Math.min(this.#grownLimit, awaited, MAX_REQUEST_MS);
   }
 
-  #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
+  /**
+   * The ms for which an attempt keeps its connection from a retry, although `fetch` may have no other. A member
+   * responds to a command within its limit, so on a quick link, the first silence means that the connection is dead.
+   */
+  #patienceOf({ maxSilence, timeout }: AttemptRequest, limit: number): number {
+    const isQuick = this.#timeouts === 0 && (this.endpoints.quickestMs ?? 0) < this.#grace;
+    return isQuick && maxSilence === undefined ? 0 : Math.max(limit + this.#grace, timeout / 2);
+  }
+
+  #monitorUpload(attempt: Attempt, silence: number, onSilence: () => void): () => void {
     const mayBeBalanced = this.endpoints.urls.length === 1;
     // Some slow links have no queue, and so look idle. Their uploads complete because this limit grows.
     const idle = mayBeBalanced ? Math.max(silence, this.#grownLimit + this.#grace) : Number.POSITIVE_INFINITY;
-    return monitorUpload(this.endpoints, member, { silence, idle }, () => {
-      this.#skipsProbes = mayBeBalanced;
+    const onProbeEnd = () => {
+      // The probe has found another connection, and so will a retry.
+      attempt.yieldsAt = Number.POSITIVE_INFINITY;
+    };
+    return monitorUpload(this.endpoints, attempt.member, { silence, idle, onProbeEnd }, () => {
+      if (mayBeBalanced) this.#mode = "unprobed";
       onSilence();
     });
   }
@@ -183,10 +209,12 @@ export class Attempts {
     const { attemptTimeout, runtime } = this.endpoints;
     const { maxSilence = () => attemptTimeout, onEvents, onReply, signal } = request;
     const begun = runtime.now();
-    const checkTime = this.#isCheckSlow ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
+    for (const each of this.#attempts)
+      if (each.member === member && each.state === "overdue" && begun >= each.yieldsAt) each.abort();
+    const checkTime = this.#mode === "patient" ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
     const silence = Math.max(attemptTimeout, checkTime, this.#nextSilence);
-    const uploadTime = this.#skipsProbes ? 0 : extraTimeOf(request, silence);
-    this.#skipsProbes = false;
+    const uploadTime = this.#mode === "unprobed" ? 0 : extraTimeOf(request, silence);
+    if (this.#mode === "unprobed") this.#mode = "usual";
     const limit = this.#limitOf(member, silence);
     const connection = new AbortController();
     let resolve: (reply: Reply) => void;
@@ -202,7 +230,7 @@ export class Attempts {
     };
     const end = (reply: Reply) => {
       if (attempt.state === "ended") return;
-      if (attempt.state === "overdue" && "error" in reply && !isTransient(reply)) allowMoreTime();
+      if (!isAwaited(attempt) && "error" in reply && !isTransient(reply)) allowMoreTime();
       this.#attempts.delete(attempt);
       attempt.state = "ended";
       cancel();
@@ -215,35 +243,38 @@ export class Attempts {
       connection.abort(new Error(SILENT.message));
     };
     const onSilence = () => {
-      const isOpenStream = attempt.isStarted && onEvents !== undefined;
+      invariant(isAwaited(attempt), "only an awaited attempt has a timer");
+      const isOpenStream = isStarted(attempt) && onEvents !== undefined;
       if (isOpenStream || this.#hasOverdue(member)) return abort();
       cancel();
-      attempt.state = "overdue";
+      attempt.state = isStarted(attempt) ? "stalled" : "overdue";
       resolve(SILENT);
     };
     const onStart = () => {
       if (attempt.state === "ended") return;
+      invariant(!isStarted(attempt), "an attempt starts at most once");
       if (attempt.state === "overdue") {
-        attempt.state = "waiting";
         attempt.reply = nextReply();
         allowMoreTime();
       }
-      attempt.isStarted = true;
+      attempt.state = "started";
       // A member does not start a query whose caller has left.
-      for (const other of this.#attempts) if (!other.isStarted) other.abort();
+      for (const other of this.#attempts) if (!isStarted(other)) other.abort();
     };
     const onProgress = () => {
       cancel();
       attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
-      if (attempt.state === "waiting") cancelTimer = runtime.after(maxSilence(), onSilence);
+      attempt.yieldsAt = runtime.now() + request.timeout / 2;
+      if (isAwaited(attempt)) cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {
       this.#retryAt[member] = runtime.now() + ms;
     };
     const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
-    const attempt: Attempt = { member, state: "waiting", isStarted: false, lostAt, reply: nextReply(), abort };
+    const yieldsAt = begun + this.#patienceOf(request, limit);
+    const attempt: Attempt = { member, state: "sent", lostAt, yieldsAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
-    const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
+    const stopProbes = uploadTime > 0 ? this.#monitorUpload(attempt, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
     const listener = { onProgress, onRetryAfter, onStart };

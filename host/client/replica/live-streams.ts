@@ -281,7 +281,8 @@ export class LiveStream {
       if (unanswered.every(({ latest }) => latest === undefined)) this.#confirm(request, lag);
       if (isAnswer) this.#onEvent(request, query, event, payload);
       this.#pauseOrResume();
-      if (isAnswer && lag > MAX_LAG_MS && unanswered.length === 0) {
+      // A heartbeat counts too: clocks that drift apart look like a lag, and only a new request compares them again.
+      if (lag > MAX_LAG_MS && unanswered.length === 0) {
         this.#silenceAfterLag = this.#maxSilenceOf(request);
         this.#outdate();
       }

@@ -15,31 +15,35 @@ const PROBE = { method: "OPTIONS", path: Path.SESSIONS, body: new Uint8Array(0) 
 /** A probe has waited in a queue if it takes this many ms longer than the client's quickest request. */
 const QUEUE_MS = 50;
 
-export interface UploadLimits {
+export interface UploadOptions {
   /** The ms for which the member may be silent although the link works. */
   readonly silence: number;
   /** The ms for which the link may be idle without a response to the upload. */
   readonly idle: number;
+  /** Called when a probe at the member's URL has got a response, or has failed. */
+  readonly onProbeEnd: () => void;
 }
 
 /**
  * Probes a member, and calls `onSilence` once it exceeds a limit.
  * @returns a function that stops the probes
  */
-export function monitorUpload(endpoints: Endpoints, member: number, limits: UploadLimits, onSilence: () => void) {
+export function monitorUpload(endpoints: Endpoints, member: number, options: UploadOptions, onSilence: () => void) {
   const { quickestMs = 0, runtime, urls } = endpoints;
   const stopped = new AbortController();
-  const pause = () => sleep(runtime, Math.ceil(limits.silence / 3), stopped.signal);
+  const pause = () => sleep(runtime, Math.ceil(options.silence / 3), stopped.signal);
   const giveUp = () => {
     if (stopped.signal.aborted) return;
     stopped.abort();
     onSilence();
   };
   const probe = (to: number) => {
-    const sent = { connection: new AbortController(), hasEnded: false, isQuick: false };
+    const sent = { connection: new AbortController(), state: "open" as "open" | "answered" | "failed", isQuick: false };
     const begun = runtime.now();
-    void sendRequest(endpoints, to % urls.length, PROBE, 0, sent.connection).then(() => {
-      sent.hasEnded = true;
+    const events = { onProgress: () => (sent.state = "answered"), onRetryAfter() {}, onStart() {} };
+    void sendRequest(endpoints, to % urls.length, PROBE, 0, sent.connection, events).then(() => {
+      if (sent.state === "open") sent.state = "failed";
+      if (to % urls.length === member && !sent.connection.signal.aborted) options.onProbeEnd();
       sent.isQuick = runtime.now() - begun < quickestMs + QUEUE_MS;
     });
     return sent;
@@ -49,17 +53,19 @@ export function monitorUpload(endpoints: Endpoints, member: number, limits: Uplo
     await pause();
     while (!stopped.signal.aborted) {
       const own = probe(member);
-      const isSilent = () => !own.hasEnded && !stopped.signal.aborted;
+      // A refused connection is no sign of life. But if no other URL does better, `fetch` may be unable to send probes.
+      const isSuspect = (other: number) =>
+        (own.state === "open" || (own.state === "failed" && other < member + urls.length)) && !stopped.signal.aborted;
       await pause();
-      for (let other = member + 1; isSilent(); other++) {
+      for (let other = member + 1; isSuspect(other); other++) {
         const later = probe(other);
         await pause();
         later.connection.abort();
-        if (later.hasEnded && isSilent()) giveUp();
+        if (later.state !== "open" && later.state !== own.state && isSuspect(other)) giveUp();
       }
       own.connection.abort();
       if (!own.isQuick) idleSince = runtime.now();
-      else if (runtime.now() - idleSince >= limits.idle) giveUp();
+      else if (runtime.now() - idleSince >= options.idle) giveUp();
     }
   };
   void run();

@@ -227,6 +227,25 @@ it.each([1, 400])("an upload is retried in time if only its probes get responses
   expect(results).toEqual([7, 8]);
 });
 
+it.each([
+  ["fail at all URLs", ["http://a", "http://b"]],
+  ["are answered", ["http://a"]],
+])("a slow upload whose probes %s stays open", async (_, urls) => {
+  const answer = (request: ScriptedRequest) => {
+    if (request.init.method !== "OPTIONS")
+      return void (request.url.endsWith("sessions") && request.reply({ result: 1 }));
+    if (urls.length > 1) request.fail(new TypeError("blocked by the page's policy"));
+    else setTimeout(() => request.reply({ result: 1 }), 400);
+  };
+  const { client, requests } = scriptedClient(answer, {}, urls);
+  const result = client.commands.add(new Uint8Array(200_000));
+  await pass(19_000);
+  const uploads = requests.filter(({ init }) => init.body.length > 200_000);
+  await pass(6000);
+  uploads[0]?.reply({ result: [{ result: 7 }] });
+  expect([uploads.length, uploads[0]?.init.signal.aborted, await result]).toEqual([1, false, 7]);
+});
+
 it("a cluster that needs 10 s for each commit gets that time", async () => {
   const { client } = scriptedClient((request) => {
     const limit = Number(request.init.headers["metalraft-timeout"]);

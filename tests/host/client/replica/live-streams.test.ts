@@ -116,6 +116,19 @@ it("is replaced when it lags, and then leaves a dead member as quickly as before
   expect(asked()).toBe("aab");
 });
 
+it("stays connected without new results while the member's clock falls behind", async () => {
+  const { client, last, requests } = scriptedClient((request) => request.begin().write(": 0\n").event(0, 7));
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  const beats = new Map<ScriptedRequest, number>();
+  for (let step = 0; step < 200; step++) {
+    await pass(1600);
+    const beat = (beats.get(last()) ?? 0) + 1;
+    beats.set(last().write(`: ${1500 * beat}\n\n`), beat);
+  }
+  expect([log, requests.length]).toEqual([[true, 7], 4]);
+});
+
 it("ends only the query that has failed, and tries a busy one again", async () => {
   const { asked, client, last } = scriptedClient();
   const [healthy, refused, busy] = [1, 2, 3].map((input) => follow(client.watch.one, input).log);
