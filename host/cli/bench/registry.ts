@@ -75,6 +75,11 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
     flags: "[--rounds n] [--costs] [--starter] [--against checkout]",
   },
   { name: "live", summary: "the delay of a live query, by the number of readers", flags: "[--only words]" },
+  {
+    name: "links",
+    summary: "transfers by kind of link, and a client's failover, in virtual time",
+    flags: "[--only words] [--subject checkout] [--peers checkout] [--seed n]",
+  },
 ];
 
 export const SHIPPED_BENCHMARKS = BENCHMARKS.filter((benchmark) => "run" in benchmark);

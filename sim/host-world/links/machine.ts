@@ -25,13 +25,14 @@ const HANDLERS = {
   queries: { sizes: ({ blocks }: Blocks) => blocks.map(({ length }) => length) },
 };
 
-export function plainBlocks(): Machine {
-  return defineMachine({ ...HANDLERS, initial: (): Blocks => ({ blocks: [], index: 0 }) }) as Machine;
+/** @param define the function of the release that runs the machine */
+export function plainBlocks(define = defineMachine): Machine {
+  return define({ ...HANDLERS, initial: (): Blocks => ({ blocks: [], index: 0 }) }) as Machine;
 }
 
 /** @param file outlives the member's processes */
-export function durableBlocks(file: Blocks): Machine {
-  return defineDurableMachine({
+export function durableBlocks(file: Blocks, define = defineDurableMachine): Machine {
+  return define({
     ...HANDLERS,
     open: () => file,
     appliedIndex: () => file.index,

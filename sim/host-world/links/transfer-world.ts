@@ -4,6 +4,7 @@
  * election.
  */
 
+import type { Machine } from "../../../host/machine/machine.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { Script } from "../kernel/script.js";
 import { type ReplicaHost, SEGMENT_BYTES } from "../replicas/host.js";
@@ -19,7 +20,7 @@ const OUTAGE_MS = 20_000;
 const POLL_MS = 10;
 const PATIENT = { timeout: Number.POSITIVE_INFINITY };
 
-interface Transfer {
+export interface Transfer {
   readonly name: string;
   /** The member at one end. All bytes on its links count. */
   readonly host: ReplicaHost;
@@ -39,15 +40,15 @@ export class TransferWorld extends ReplicaWorld {
   #step: string | undefined = "the start";
 
   constructor(
-    private readonly scenario: TransferSettings,
+    protected readonly scenario: TransferSettings,
     script?: Script,
   ) {
     const settings = { ...scenario, members: scenario.nodes, snapshotEntries: 0 };
-    super(settings, ({ id }) => ({ machine: this.#machineOf(id), observer: {} }), script);
+    super(settings, ({ id }) => ({ machine: this.machineOf(id, this.#fileOf(id)), observer: {} }), script);
   }
 
   override finish(): Promise<number | undefined> {
-    this.spawn(this.#run());
+    this.spawn(this.run());
     return super.finish(() => this.#step && `${this.#step} has not ended`);
   }
 
@@ -55,16 +56,14 @@ export class TransferWorld extends ReplicaWorld {
     return this.report;
   }
 
-  async #run(): Promise<void> {
-    const { stateBytes } = this.scenario.transfers;
-    await (await this.#follower()).up?.commands["grow"]?.(stateBytes, PATIENT);
-    this.#sizes.push(stateBytes);
-    await this.#join();
+  protected async run(): Promise<void> {
+    await this.grow();
+    await this.join();
     await this.#forward();
-    await this.#repair();
+    await this.repair();
     await this.#outage();
     this.#step = "a member's leave";
-    const leaving = await this.#follower();
+    const leaving = await this.follower();
     leaving.state = "leaving";
     await leaving.up?.leave({ timeout: 30_000 });
     leaving.retire();
@@ -72,14 +71,20 @@ export class TransferWorld extends ReplicaWorld {
     this.#step = undefined;
   }
 
-  async #join(): Promise<void> {
+  protected async grow(): Promise<void> {
+    const { stateBytes } = this.scenario.transfers;
+    await (await this.follower()).up?.commands["grow"]?.(stateBytes, PATIENT);
+    this.#sizes.push(stateBytes);
+  }
+
+  protected async join(): Promise<void> {
     if (!this.scenario.transfers.isDurable) await this.#compact();
     // After a restart, the log may have run with other code, so a new member needs a state.
     for (const host of this.hosts) host.end("kill");
-    await this.#follower();
+    await this.follower();
     const host = this.addHost();
     const payload = this.#sizes.reduce((sum, size) => sum + size);
-    await this.#measure({ name: "a join", host, payload, roundTrips: 45, timeouts: 3 }, () => {
+    await this.measure({ name: "a join", host, payload, roundTrips: 45, timeouts: 3 }, () => {
       host.boot();
       return this.#expectState(host);
     });
@@ -87,17 +92,17 @@ export class TransferWorld extends ReplicaWorld {
 
   async #forward(): Promise<void> {
     const { commandBytes } = this.scenario.transfers;
-    const host = await this.#follower();
-    await this.#put(host, 1);
+    const host = await this.follower();
+    await this.put(host, 1);
     // The command goes to the leader, and comes back as an entry.
     const transfer = { name: "a forwarded command", host, payload: 2 * commandBytes, roundTrips: 7, timeouts: 0 };
-    await this.#measure(transfer, () => this.#put(host, commandBytes));
+    await this.measure(transfer, () => this.put(host, commandBytes));
   }
 
   /** Damages a follower's snapshots, so that it fetches one from a peer. */
-  async #repair(): Promise<void> {
+  protected async repair(): Promise<void> {
     await this.#compact();
-    const host = await this.#follower();
+    const host = await this.follower();
     host.end("kill");
     host.volume.settle();
     for (const { name } of host.volume.snapshots()) {
@@ -106,9 +111,7 @@ export class TransferWorld extends ReplicaWorld {
       inode?.rot({ at: 0, before, bytes: before.map((byte) => byte ^ 1) });
     }
     const payload = this.#sizes.reduce((sum, size) => sum + size);
-    await this.#measure({ name: "a repair", host, payload, roundTrips: 35, timeouts: 3 }, () =>
-      this.#expectState(host),
-    );
+    await this.measure({ name: "a repair", host, payload, roundTrips: 35, timeouts: 3 }, () => this.#expectState(host));
   }
 
   /**
@@ -116,10 +119,12 @@ export class TransferWorld extends ReplicaWorld {
    */
   async #compact(): Promise<void> {
     this.#step = "the compaction";
+    const bytes = Math.min(SEGMENT_BYTES, this.scenario.transfers.commandBytes);
     for (let count = 0; count < 2; count++) {
-      await this.#put(await this.#follower(), SEGMENT_BYTES);
-      await this.#put(await this.#follower(), 1);
-      await this.#follower();
+      const host = await this.follower();
+      for (let sent = 0; sent < SEGMENT_BYTES; sent += bytes) await this.put(host, bytes);
+      await this.put(await this.follower(), 1);
+      await this.follower();
       await Promise.all(this.members.map(({ up }) => up?.node.snapshot()));
     }
   }
@@ -127,22 +132,25 @@ export class TransferWorld extends ReplicaWorld {
   /** A command that was called during an outage must not wait for long after it. */
   async #outage(): Promise<void> {
     const { commandBytes } = this.scenario.transfers;
-    const host = await this.#follower();
-    await this.#put(host, 1);
+    const host = await this.follower();
+    await this.put(host, 1);
     this.network.isolate(
       [host.id],
       this.hosts.map(({ id }) => id),
     );
-    const call = this.#put(host, commandBytes);
+    const call = this.put(host, commandBytes);
     await this.sleep(1 + this.random.below(OUTAGE_MS));
     this.network.heal();
-    await this.#measure(
+    await this.measure(
       { name: "a command after an outage", host, payload: 2 * commandBytes, roundTrips: 9, timeouts: 1 },
       () => call,
     );
   }
 
-  async #measure({ host, name, payload, roundTrips, timeouts }: Transfer, work: () => Promise<void>): Promise<void> {
+  protected async measure(
+    { host, name, payload, roundTrips, timeouts }: Transfer,
+    work: () => Promise<void>,
+  ): Promise<void> {
     const { capacity, line } = this.scenario;
     const before = { ms: this.milliseconds, bytes: this.network.bytesAt(host.id), term: this.leader()?.node.term };
     this.#step = name;
@@ -162,7 +170,7 @@ export class TransferWorld extends ReplicaWorld {
     this.probe("transfers measured");
   }
 
-  async #put(host: ReplicaHost, bytes: number): Promise<void> {
+  protected async put(host: ReplicaHost, bytes: number): Promise<void> {
     await (await this.#ready(host)).commands["put"]?.(new Uint8Array(bytes), PATIENT);
     this.#sizes.push(bytes);
   }
@@ -179,15 +187,19 @@ export class TransferWorld extends ReplicaWorld {
   }
 
   /** Picks a follower, once all members are ready and the links are empty. */
-  async #follower(): Promise<ReplicaHost> {
+  protected async follower(): Promise<ReplicaHost> {
     for (const host of this.members) await this.#expectState(host);
     await this.sleep(2 * this.scenario.capacity.electionTimeout);
     return this.random.pick(this.members.filter(({ id }) => id !== this.leaderId()));
   }
 
-  #machineOf(id: number) {
+  #fileOf(id: number): Blocks {
     const file = this.#files.get(id) ?? { blocks: [], index: 0 };
     this.#files.set(id, file);
+    return file;
+  }
+
+  protected machineOf(_id: number, file: Blocks): Machine {
     return this.scenario.transfers.isDurable ? durableBlocks(file) : plainBlocks();
   }
 }
