@@ -1,6 +1,6 @@
 /**
- * Runs firmware/ports/esp-idf/test/limits.c. The linker drops the functions that it does not call, and has no fakes
- * for.
+ * Runs limits.c and wifi_day.c of firmware/ports/esp-idf/test/. The linker drops the functions that limits.c does not
+ * call, and has no fakes for.
  */
 
 import { execFileSync, spawnSync } from "node:child_process";
@@ -34,3 +34,19 @@ it.skipIf(rootOf("WAMR") === undefined)(
   },
   120_000,
 );
+
+it.skipIf(rootOf("WAMR") === undefined).each([
+  ["a board gets back onto its network all day", {}],
+  ["a setting turns the restart of Wi-Fi off", { METALRAFT_WIFI_RESTART_AFTER: "0" }],
+])("%s", { timeout: 120_000 }, (_, settings) => {
+  const directory = temporaryDirectory();
+  const program = join(directory, "wifi_day");
+  writeSdkconfig(directory, "esp32c3", settings);
+  const includes = [directory, "test/stubs", "main", ...INCLUDES].map((path) => `-I${path}`);
+  const flags = [...FLAGS, "-Wno-unused-parameter", ...includes];
+  execFileSync("cc", [...flags, "test/wifi_day.c", "-o", program], { cwd: PROJECT });
+  for (let seed = 1; seed <= 30; seed++) {
+    const { status, stderr } = spawnSync(program, [`${seed}`], { encoding: "utf8" });
+    expect(status, `seed ${seed} ${stderr}`).toBe(0);
+  }
+});

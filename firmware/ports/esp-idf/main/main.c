@@ -34,6 +34,7 @@ static void *run(void *unused) {
   while (problem == NULL) {
     if (serial_read_line(line, sizeof line)) commands_run(line);
     led_tick();
+    wifi_monitor(member_lacks_leader());
   }
   report(problem);
   return unused;

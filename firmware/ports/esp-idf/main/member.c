@@ -15,6 +15,7 @@
 #endif
 
 static uint32_t own_id;
+static volatile bool is_running;
 
 static void on_change(void *context, uint64_t index) {
   (void)context, (void)index;
@@ -30,6 +31,7 @@ static void on_failure(void *context, const char *problem, bool is_transient) {
   (void)context;
   ESP_LOGE("metalraft", "%s", problem);
   led_set(false);
+  is_running = false;
   if (!is_transient) return;
   sleep(RESTART_DELAY);
   esp_restart();
@@ -53,5 +55,9 @@ const char *member_start(void) {
   config.on_change = on_change;
   config.on_leader = on_leader;
   config.on_failure = on_failure;
-  return metalraft_replica_start(&config);
+  const char *problem = metalraft_replica_start(&config);
+  if (problem == NULL) is_running = true;
+  return problem;
 }
+
+bool member_lacks_leader(void) { return is_running && metalraft_replica_leader() == 0; }

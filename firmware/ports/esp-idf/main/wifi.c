@@ -7,15 +7,22 @@
 #include "esp_log.h"
 #include "esp_netif.h"
 #include "esp_sntp.h"
+#include "esp_timer.h"
 #include "esp_wifi.h"
 #include "sdkconfig.h"
 #include "stored_settings.h"
+
+/* The wait before a restart of the driver, in s. It outlasts a few elections, and doubles while restarts do not help. */
+#define LARGER(a, b) ((a) > (b) ? (a) : (b))
+#define FIRST_WAIT LARGER(CONFIG_METALRAFT_WIFI_RESTART_AFTER, 5 * CONFIG_METALRAFT_ELECTION_TIMEOUT / 1000)
+#define MAX_WAIT (10 * FIRST_WAIT)
 
 static const char tag[] = "metalraft";
 /* 0 while the board is not connected: a search would find nobody then. */
 static volatile uint32_t own_ip;
 /* In quarters of a dBm; 0 for the driver's default. */
 static int8_t power;
+static bool has_network_name;
 
 static const char *hint_for(int reason) {
   if (reason == WIFI_REASON_NO_AP_FOUND) return "it is not found: check its name, and that it uses 2.4 GHz";
@@ -54,6 +61,8 @@ static void on_event(void *context, esp_event_base_t base, int32_t id, void *dat
     start_sntp();
     own_ip = got->ip_info.ip.addr;
     last_reason = -1;
+  } else if (base == IP_EVENT && id == IP_EVENT_STA_LOST_IP) {
+    own_ip = 0;
   }
 }
 
@@ -70,7 +79,7 @@ static esp_err_t start_driver(wifi_config_t *config) {
   if (esp_netif_create_default_wifi_sta() == NULL) return ESP_FAIL;
   esp_err_t error = esp_wifi_init(&defaults);
   if (error == ESP_OK) error = esp_event_handler_register(WIFI_EVENT, ESP_EVENT_ANY_ID, on_event, NULL);
-  if (error == ESP_OK) error = esp_event_handler_register(IP_EVENT, IP_EVENT_STA_GOT_IP, on_event, NULL);
+  if (error == ESP_OK) error = esp_event_handler_register(IP_EVENT, ESP_EVENT_ANY_ID, on_event, NULL);
   if (error == ESP_OK) error = esp_wifi_set_mode(WIFI_MODE_STA);
   if (error == ESP_OK) error = esp_wifi_set_config(WIFI_IF_STA, config);
   /* In power save the radio sleeps between beacons, and a message waits for 100 ms and more. */
@@ -92,6 +101,7 @@ const char *wifi_start(void) {
     ESP_LOGW(tag, "no Wi-Fi network is configured: type setup wifi NAME");
     return NULL;
   }
+  has_network_name = true;
   /* By default, the driver takes the first access point that it finds, however weak. */
   config.sta.scan_method = WIFI_ALL_CHANNEL_SCAN;
   config.sta.sort_method = WIFI_CONNECT_AP_BY_SIGNAL;
@@ -100,6 +110,25 @@ const char *wifi_start(void) {
   if (error == ESP_OK) return NULL;
   snprintf(problem, sizeof problem, "Wi-Fi does not start: %s", esp_err_to_name(error));
   return problem;
+}
+
+void wifi_monitor(bool lacks_leader) {
+  /* In s. The wait begins when the board was last in order, or last restarted the driver. */
+  static uint32_t waits_since, wait = FIRST_WAIT;
+  if (CONFIG_METALRAFT_WIFI_RESTART_AFTER == 0 || !has_network_name) return;
+  const uint32_t now = (uint32_t)(esp_timer_get_time() / 1000000);
+  if (own_ip != 0 && !lacks_leader) {
+    waits_since = now;
+    wait = FIRST_WAIT;
+  }
+  if (now - waits_since <= wait) return;
+  ESP_LOGW(tag, "no %s for %lu s: restarting Wi-Fi", own_ip == 0 ? "address" : "leader", (unsigned long)wait);
+  esp_wifi_stop();
+  own_ip = 0;
+  const esp_err_t error = esp_wifi_start();
+  if (error != ESP_OK) ESP_LOGW(tag, "Wi-Fi does not start: %s", esp_err_to_name(error));
+  waits_since = now;
+  wait = 2 * wait < MAX_WAIT ? 2 * wait : MAX_WAIT;
 }
 
 const char *wifi_address(char *text, size_t capacity, uint16_t port) {

@@ -8,6 +8,7 @@
  *   FAKE_MMU_GAP     a mapping of one page goes into a gap elsewhere; the cache works as in ESP-IDF 5.4.1
  *   FAKE_NO_DATE     the clock is never set
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
+ *   FAKE_SLOW_STOP   stopping the Wi-Fi driver takes four seconds
  *   FAKE_USB         the typed bytes arrive on the chip's own USB port, and not on the UART
  *   FAKE_BAD_ANTENNA the board connects only with a transmit power of at most 8.5 dBm
  *
@@ -19,6 +20,7 @@
  *   !pile N          fires the timer 50 times at once, as after an erase, while a spike pulls the pin low
  *   !wifi, !lose     the calls of the Wi-Fi driver, and the same after a loss of the connection
  *   !cut, !mend      drops all datagrams from and to this board, and ends that
+ *   !forget          drops them until the driver connects anew, as an access point that has forgotten the board
  *   !fragment        makes the heap refuse large blocks, as when network buffers have split it; responds with the
  *                    bytes of the large blocks that it has given out
  *   !break, !hang    makes the flash fail, or the member's thread hang
@@ -71,7 +73,7 @@ typedef struct nvs_entry {
 /* FAKE_PARTITION_BYTES comes from partitions.csv. */
 static uint8_t *cells;
 static nvs_entry *nvs;
-static volatile int is_broken, is_cut_off, hangs, is_fragmented;
+static volatile int is_broken, is_cut_off, is_forgotten, hangs, is_fragmented;
 static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
                                     .subtype = ESP_PARTITION_SUBTYPE_DATA_UNDEFINED,
                                     .address = 0x200000,
@@ -380,6 +382,12 @@ esp_err_t esp_wifi_start(void) {
   return ESP_OK;
 }
 
+esp_err_t esp_wifi_stop(void) {
+  note("stop");
+  if (getenv("FAKE_SLOW_STOP") != NULL) sleep(4);
+  return ESP_OK;
+}
+
 void esp_sntp_setservername(uint8_t index, const char *server) {
   if (index == 0) note(server);
 }
@@ -392,6 +400,7 @@ esp_err_t esp_wifi_connect(void) {
   ip_event_got_ip_t got = {.ip_info = {{0x0100007f}, {0xff}, {0}}, .ip_changed = true};
   if (getenv("FAKE_IP") != NULL) got.ip_info.ip.addr = inet_addr(getenv("FAKE_IP"));
   note("connect");
+  is_forgotten = 0;
   const bool is_garbled = getenv("FAKE_BAD_ANTENNA") != NULL && tx_power > 34;
   if (attempts++ == 0) disconnect(is_garbled ? WIFI_REASON_AUTH_EXPIRE : WIFI_REASON_NO_AP_FOUND);
   else if (!is_garbled && getenv("FAKE_NO_NETWORK") == NULL) tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);
@@ -455,13 +464,14 @@ void freeaddrinfo(struct addrinfo *found) { (void)found; }
 
 /* A datagram of one byte wakes the member, and does not leave the board. */
 ssize_t sendto(int socket, const void *bytes, size_t length, int flags, const struct sockaddr *to, socklen_t to_length) {
-  return is_cut_off && length > 1 ? (ssize_t)length : syscall(SYS_sendto, socket, bytes, length, flags, to, to_length);
+  if ((is_cut_off || is_forgotten) && length > 1) return (ssize_t)length;
+  return syscall(SYS_sendto, socket, bytes, length, flags, to, to_length);
 }
 
 ssize_t recvfrom(int socket, void *bytes, size_t capacity, int flags, struct sockaddr *from, socklen_t *from_length) {
   while (hangs) pause();
   const ssize_t length = syscall(SYS_recvfrom, socket, bytes, capacity, flags, from, from_length);
-  if (!is_cut_off || length <= 1) return length;
+  if (!(is_cut_off || is_forgotten) || length <= 1) return length;
   errno = EAGAIN;
   return -1;
 }
@@ -484,6 +494,7 @@ static void take_line_for_fakes(void) {
   int number, end;
   for (char byte, *at = line; (byte = next_byte()) != '\r' && at < line + sizeof line - 1;) *at++ = byte;
   if (strcmp(line, "lose") == 0) disconnect(WIFI_REASON_AUTH_FAIL);
+  if (strcmp(line, "forget") == 0) is_forgotten = 1;
   if (strcmp(line, "break") == 0) is_broken = 1;
   if (strcmp(line, "fragment") == 0) is_fragmented = 1;
   if (strcmp(line, "hang") == 0) hangs = 1;

@@ -15,5 +15,5 @@ typedef struct {
   esp_netif_ip_info_t ip_info;
   bool ip_changed;
 } ip_event_got_ip_t;
-typedef enum { IP_EVENT_STA_GOT_IP } ip_event_t;
+typedef enum { IP_EVENT_STA_GOT_IP, IP_EVENT_STA_LOST_IP } ip_event_t;
 ESP_EVENT_DECLARE_BASE(IP_EVENT);
