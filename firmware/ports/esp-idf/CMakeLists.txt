@@ -2,4 +2,4 @@
 cmake_minimum_required(VERSION 3.16)
 
 include($ENV{IDF_PATH}/tools/cmake/project.cmake)
-project(metalraft)
+project(metalraft VERSION 1.0.0)

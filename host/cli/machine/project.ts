@@ -16,7 +16,7 @@ import { say, UsageError } from "../process/output.js";
 import { checkComponentDirectory, copyFiles, exampleDirectory, writeComponent } from "./component.js";
 import { earlierPath } from "./earlier.js";
 import { COMPONENT_ENGINES, type ComponentEngine, engineWith } from "./engine.js";
-import { checkMain } from "./main-fixes.js";
+import { checkMain, updateMain } from "./main-fixes.js";
 import { naming } from "./naming.js";
 import { buildNextVersion } from "./next-version.js";
 import { PRESET_FILES, Project, ProjectFile, readMachine } from "./project-directory.js";
@@ -52,7 +52,8 @@ const cmakeLists = (name: string) => `cmake_minimum_required(VERSION 3.16)
 set(SDKCONFIG_DEFAULTS ${PRESET_FILES.join(" ")})
 
 include($ENV{IDF_PATH}/tools/cmake/project.cmake)
-project(${name.replace(/[^\w-]/g, "_")})
+# Without a version, ESP-IDF asks Git for one, which fails in a repository that has no commit yet.
+project(${name.replace(/[^\w-]/g, "_")} VERSION 1.0.0)
 `;
 
 const HELP = `
@@ -103,7 +104,9 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const name = basename(source, ".ts");
   const warnings = [...built.warnings];
   if (running && flags.previous === undefined) warnings.push(...checkLastImage(project, running, file));
-  if (!existsSync(project.path("main"))) copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
+  const [main, exampleMain] = [project.path("main"), join(exampleDirectory(), "main")];
+  if (!existsSync(main)) copyFiles(exampleMain, main, /./);
+  const updated = updateMain(main, exampleMain);
   if (isNew) writeBuildFiles(project, name);
   else if (!project.setting("DATAGRAM_KEY"))
     warnings.push(
@@ -126,9 +129,10 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
     say(
       `  version ${file.version} takes over from boards whose status shows the machine ${running.sha256.slice(0, 8)}`,
     );
+  if (updated.length > 0) say(`  main/ has newer versions of files that you had not edited: ${updated.join(", ")}`);
   const { pool } = project;
   say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
-  warnings.push(...written.warnings, ...project.checkPresets(), ...checkMain(project.path("main")));
+  warnings.push(...written.warnings, ...project.checkPresets(), ...checkMain(main));
   if (written.engine !== "wasm2c") warnings.push(...project.checkAppFramework());
   for (const warning of warnings) say(`warning: ${warning}`);
   if (!isNew) return;

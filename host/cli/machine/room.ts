@@ -4,7 +4,7 @@ import type { MachineFile } from "../../wasm-machine/file.js";
 import { type Engine, largestPool, needsOf } from "./ram.js";
 
 const KIB = 1024;
-/** A project's pool, if it includes linear memory. A plain ESP32 has static RAM for about 3 KiB more. */
+/** A project's pool, if it includes linear memory. A plain ESP32 has static RAM for about 2 KiB more. */
 const PROJECT_POOL = 120 * KIB;
 /** A project's pool, if linear memory lies in a separate reserve, which takes its share of the heap. */
 const POOL_BESIDE_RESERVE = 110 * KIB;

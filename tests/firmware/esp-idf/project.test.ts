@@ -29,6 +29,7 @@ const ESP_IDF = {
   PARTITION_TABLE_CUSTOM_FILENAME: "partition_table/Kconfig.projbuild",
   ESPTOOLPY_FLASHSIZE_4MB: "esptool_py/Kconfig.projbuild",
   COMPILER_OPTIMIZATION_PERF: "../Kconfig",
+  COMPILER_OPTIMIZATION_ASSERTIONS_SILENT: "../Kconfig",
   FREERTOS_HZ: "freertos/Kconfig",
   LWIP_UDP_RECVMBOX_SIZE: "lwip/Kconfig",
   LWIP_SNTP_STARTUP_DELAY: "lwip/Kconfig",
