@@ -59,7 +59,8 @@ const char *mr_status_text(int32_t status) {
       return "this node was created with other members than its settings name, or they have left: to keep its data, "
              "name only those that `members` shows; otherwise erase its log";
     case MR_STATUS_NO_RESPONSE:
-      return "no member responds: check the address, the cluster's id and the key";
+      return "no member responds: check the address, the cluster's id and the key. "
+             "A guest network may isolate its clients from each other: use another network";
     case MR_STATUS_OTHER_MACHINE:
       return "the cluster runs another machine";
     case MR_STATUS_IS_MEMBER:
@@ -68,7 +69,8 @@ const char *mr_status_text(int32_t status) {
       return "a search needs a key and broadcasts: type join HOST:PORT, with a member's address";
     case MR_STATUS_NOBODY_FOUND:
       return "the search found no member: check that one is on, with the same network, key, cluster id and port. The first board "
-             "needs create. If broadcasts are blocked, join HOST:PORT with its address still works";
+             "needs create. A guest network may isolate its clients from each other: use another network. "
+             "If only broadcasts are blocked, join HOST:PORT with its address still works";
     case MR_STATUS_CLUSTER_EXISTS:
       return "a member with this key is on the network: type join to enter its cluster";
     default:

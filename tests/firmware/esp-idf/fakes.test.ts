@@ -188,7 +188,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       expect(await board.until("members", /(voter.*){3}/)).toContain(`voter ${first.host?.ip}:7400`);
     await restarted.powerOff();
     expect(await third.until("put a 1", /^ok/)).toMatch(/^ok/);
-    expect(await inVain).toMatch(/^refused: the search found no member: check .* key.* join HOST:PORT/);
+    expect(await inVain).toMatch(/^refused: the search found no member: check .* key.* guest network.* join HOST:PORT/);
   });
 
   it("the thermostat runs compiled, in the default pool", async () => {
