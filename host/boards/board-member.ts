@@ -63,7 +63,7 @@ import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { MachineDuties } from "./machine-duties.js";
 import { BoardOperations } from "./operations.js";
-import { BOARD_CAPACITY, SNAPSHOT_ENTRIES } from "./plan.js";
+import { BOARD_CAPACITY, BOARD_SNAPSHOTS } from "./plan.js";
 import { RemovalProbe } from "./removal-probe.js";
 
 /** The options of `startBoardMember`. */
@@ -181,7 +181,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       transport: gate,
       storage,
       snapshots: new DiskSnapshotStore({ directory: data }),
-      snapshot: { entries: SNAPSHOT_ENTRIES },
+      snapshot: BOARD_SNAPSHOTS,
       timers: new RealTimers(),
       capacity: { ...BOARD_CAPACITY, electionTimeout, electionJitter: electionTimeout, heartbeat },
       proposalTimeout: timeout,

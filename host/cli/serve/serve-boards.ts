@@ -5,7 +5,7 @@
  */
 
 import type { Command } from "#included/commander";
-import { BOARD_CAPACITY } from "../../boards/plan.js";
+import { BOARD_CAPACITY, BOARD_SNAPSHOTS } from "../../boards/plan.js";
 import { Configuration, EntryFrame, Member, MessageFormat } from "../../core/abi.js";
 import type { BoardPlan } from "../../server/cluster/boards.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
@@ -64,7 +64,8 @@ export function addTransportFlags(command: Command): Command {
     .option("--unsealed-too", "with such a key: speak without it to members that have none yet")
     .option(
       "--transport <name>",
-      "tcp, or udp for a cluster with boards: with their datagrams, their plan, and a store no larger than theirs",
+      "tcp, or udp for a cluster with boards: with their datagrams, their plan, a store no larger than theirs, and by " +
+        `default a snapshot after ${BOARD_SNAPSHOTS.entries} entries or ${BOARD_SNAPSHOTS.bytes} bytes`,
       choice(TRANSPORTS),
       "tcp",
     )
@@ -120,6 +121,15 @@ export function planBoards(flags: PlannedFlags, members: readonly MemberFlag[]):
     storeBytes,
     keyFile: flags.datagramKey,
     unsealedToo: flags.unsealedToo === true,
+  };
+}
+
+/** The snapshot thresholds of a server among boards, in place of those that the user has not set. */
+export function boardSnapshotDefaults(command: Command): { snapshotEntries?: number; snapshotBytes?: number } {
+  const isDefault = (name: string) => command.getOptionValueSource(name) === "default";
+  return {
+    ...(isDefault("snapshotEntries") && { snapshotEntries: BOARD_SNAPSHOTS.entries }),
+    ...(isDefault("snapshotBytes") && { snapshotBytes: BOARD_SNAPSHOTS.bytes }),
   };
 }
 

@@ -23,7 +23,7 @@ import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 import { sayJson, UsageError } from "../process/output.js";
 import { checkPorts } from "../process/ports.js";
 import { identify, planStart } from "./restart.js";
-import { addTransportFlags, planBoards, type TransportFlags } from "./serve-boards.js";
+import { addTransportFlags, boardSnapshotDefaults, planBoards, type TransportFlags } from "./serve-boards.js";
 import type { ServeAddressFlags } from "./serve-plan.js";
 
 const EXAMPLES = `
@@ -152,7 +152,8 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
     }
     const listed = flags.member ?? plan.members;
     const foundsAlone = flags.bootstrap === true || flags.member?.length === 1;
-    const node = await serveUntilStopped(context, { ...flags, ...plan, listed, boards, foundsAlone });
+    const snapshots = boards && boardSnapshotDefaults(command);
+    const node = await serveUntilStopped(context, { ...flags, ...snapshots, ...plan, listed, boards, foundsAlone });
     if (flags.json === true && node !== undefined) sayJson(node.status);
   });
 }
