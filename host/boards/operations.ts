@@ -30,6 +30,9 @@ export const statusLineSchema = v.object({
 });
 export type StatusLine = v.InferOutput<typeof statusLineSchema>;
 
+/** A board also names the machine that it runs, by the first digits of its SHA-256. */
+const stateSchema = v.object({ id: count, applied: count, digest: v.string(), machine: v.optional(v.string()) });
+
 export interface BoardParts {
   readonly node: RaftNode<Applied>;
   readonly rpc: Pick<RpcClient, "request">;
@@ -84,10 +87,18 @@ export class BoardOperations {
 
   /** @returns undefined if the member does not respond */
   async statusOf(id: NodeId): Promise<StatusLine | undefined> {
-    if (id === this.parts.node.status.id) return this.ownStatus();
+    return id === this.parts.node.status.id ? this.ownStatus() : this.#requestStatus(id, statusLineSchema);
+  }
+
+  /** The part of a member's status that describes its state; undefined if it does not respond. */
+  async stateOf(id: NodeId): Promise<v.InferOutput<typeof stateSchema> | undefined> {
+    return id === this.parts.node.status.id ? this.ownStatus() : this.#requestStatus(id, stateSchema);
+  }
+
+  async #requestStatus<Status>(id: NodeId, schema: v.GenericSchema<unknown, Status>): Promise<Status | undefined> {
     const outcome = await this.parts.rpc.request({ to: id, kind: RpcKind.STATUS, term: 0, timeout: STATUS_TIMEOUT_MS });
     if (outcome.kind !== "responded") return undefined;
-    const line = v.pipe(v.string(), v.parseJson(), statusLineSchema);
+    const line = v.pipe(v.string(), v.parseJson(), schema);
     const { output, success } = v.safeParse(line, Buffer.from(outcome.response.payload).toString());
     return success ? output : undefined;
   }

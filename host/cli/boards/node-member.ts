@@ -72,7 +72,7 @@ export async function startMachineMember(
     ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
     onFailure: (error) => log(error.message),
     onNotice: ({ kind, message }) => {
-      if (kind === "refused" || kind === "machine") log(message);
+      if (["refused", "machine", "corrupt"].includes(kind)) log(message);
     },
   });
   // Emulated boards have far more RAM than a chip.

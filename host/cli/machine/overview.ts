@@ -10,6 +10,7 @@ import type { RequestContext, Route } from "../../server/net/http/route.js";
 import type { AccessPolicy } from "../../server/replica/access.js";
 import type { Call } from "../../wasm-machine/schema.js";
 import type { TypedMachine } from "../../wasm-machine/wasm-machine.js";
+import { StateComparison } from "./state-comparison.js";
 
 /**
  * The directory of the page's files, which host/tools/bundle.mjs writes. It is found from the sources and from dist/.
@@ -23,6 +24,8 @@ const PAGE = [
 const POLICY = "default-src 'self'; img-src data:; frame-ancestors 'none'";
 /** The longest wait for a change, and the interval at which the members are asked, in ms. */
 const WAIT_MS = 2000;
+/** The interval at which the members are asked while no page is open, in ms. */
+const IDLE_POLL_MS = 60_000;
 
 const TEXT = [{ name: "", type: "text255" }] as const;
 /** The two calls of a machine of interface 1, which take and return texts. */
@@ -49,6 +52,8 @@ export interface Overview {
   /** The queries without arguments, on this member's state. */
   readonly values: readonly { readonly call: Call; readonly result?: unknown; readonly error?: string }[];
   readonly members: readonly MemberView[];
+  /** Says which members have different states at the same index. */
+  readonly warning: string | undefined;
 }
 
 /**
@@ -66,7 +71,7 @@ export function pageRoutes(member: BoardMember<TypedMachine>, name: string, poli
       signal.addEventListener("abort", () => waiting.abort());
       await operations.nextChange(waiting.signal).finally(() => clearTimeout(timer));
     }
-    const body: Overview = { name, members: await members.views(), ...(await stateOf(member)) };
+    const body: Overview = { name, ...(await members.view()), ...(await stateOf(member)) };
     return textResponse(200, encodeJson(body), "application/json");
   };
   const files = PAGE.map(([path, file, type]): Route => {
@@ -77,7 +82,7 @@ export function pageRoutes(member: BoardMember<TypedMachine>, name: string, poli
   return [...files, { name: "overview", path: "/v1/overview", access: "everybody", methods: { GET: overview } }];
 }
 
-async function stateOf(member: BoardMember<TypedMachine>): Promise<Omit<Overview, "members" | "name">> {
+async function stateOf(member: BoardMember<TypedMachine>): Promise<Omit<Overview, "members" | "name" | "warning">> {
   const calls = member.calls.length === 0 ? TEXT_CALLS : member.calls;
   const live = calls.filter(({ kind, parameters }) => kind === "query" && parameters.every(({ name }) => name === ""));
   const read = async (call: Call) => ({
@@ -93,32 +98,54 @@ async function stateOf(member: BoardMember<TypedMachine>): Promise<Omit<Overview
   };
 }
 
-/** Asks the members for their status, as often for many pages as for one. Only the first poll is waited for. */
+/**
+ * Asks the members for their status, as often for many pages as for one, and compares their states. Only the first
+ * poll is waited for.
+ */
 class MemberPoll {
-  readonly #silent = new Set<number>();
+  readonly #comparison: StateComparison;
+  #silent: readonly number[] = [];
   #polledAt = Number.NEGATIVE_INFINITY;
-  #first: Promise<unknown> | undefined;
+  #first: Promise<void> | undefined;
 
-  constructor(private readonly member: BoardMember<TypedMachine>) {}
-
-  async views(): Promise<MemberView[]> {
-    const { leader, members } = membersBody(this.member.node);
-    if (performance.now() >= this.#polledAt + WAIT_MS) {
-      this.#polledAt = performance.now();
-      const poll = Promise.all(members.map(({ id }) => this.#ask(id)));
-      this.#first ??= poll;
-    }
-    await this.#first;
-    return members.map(({ id, raft, role }) => ({
-      id,
-      address: raft,
-      role: id === leader ? "leader" : role === "learner" ? role : "voter",
-      responds: !this.#silent.has(id),
-    }));
+  constructor(private readonly member: BoardMember<TypedMachine>) {
+    const { node, operations } = member;
+    this.#comparison = new StateComparison((message) => operations.parts.notice({ kind: "corrupt", message }));
+    const timer = setInterval(() => this.#pollIfDue(), IDLE_POLL_MS).unref();
+    void node.stopped.then(() => clearInterval(timer));
   }
 
-  async #ask(id: number): Promise<void> {
-    if ((await this.member.operations.statusOf(id)) === undefined) this.#silent.add(id);
-    else this.#silent.delete(id);
+  async view(): Promise<Pick<Overview, "members" | "warning">> {
+    const { leader, members } = membersBody(this.member.node);
+    this.#pollIfDue();
+    await this.#first;
+    return {
+      members: members.map(({ id, raft, role }) => ({
+        id,
+        address: raft,
+        role: id === leader ? "leader" : role === "learner" ? role : "voter",
+        responds: !this.#silent.includes(id),
+      })),
+      warning: this.#comparison.warning,
+    };
+  }
+
+  #pollIfDue(): void {
+    if (performance.now() < this.#polledAt + WAIT_MS || !this.member.node.status.running) return;
+    this.#polledAt = performance.now();
+    const poll = this.#poll();
+    this.#first ??= poll;
+  }
+
+  async #poll(): Promise<void> {
+    const { node, operations, runningFile } = this.member;
+    const ids = node.members().map(({ id }) => id);
+    const states = await Promise.all(ids.map((id) => operations.stateOf(id)));
+    this.#silent = ids.filter((_, at) => states[at] === undefined);
+    // A board that is still fetching a deployed file reports the index of its log, but the state of an older machine.
+    const comparable = states.flatMap((state) =>
+      state !== undefined && runningFile.sha256.startsWith(state.machine ?? "") ? [state] : [],
+    );
+    this.#comparison.compare(ids, comparable);
   }
 }

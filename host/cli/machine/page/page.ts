@@ -76,11 +76,11 @@ function showHealth(health: "Live" | "Waiting" | "Offline" | "Locked", problem =
   document.body.classList.toggle("stale", health !== "Live");
 }
 
-function show({ forms, members, name, unreadyReason, values, version }: Overview): void {
+function show({ forms, members, name, unreadyReason, values, version, warning }: Overview): void {
   document.title = titleOf(name);
   byId("name").textContent = titleOf(name);
   byId("version").textContent = `version ${version}`;
-  if (unreadyReason === undefined) showHealth("Live");
+  if (unreadyReason === undefined) showHealth("Live", warning && `Warning: ${warning}.`);
   else showHealth("Waiting", `The values may be old: ${unreadyReason}.`);
   fill("values", values, valueView);
   const formsOf = (kind: Call["kind"]) => forms.filter((call) => call.kind === kind);
