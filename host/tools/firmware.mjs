@@ -3,6 +3,7 @@
  * what is missing where that is known to work (Debian, as root), and does nothing when nothing has changed.
  *
  *   node host/tools/firmware.mjs [image ...]
+ *   node host/tools/firmware.mjs boards         the image for `metalraft boards` that this computer can build and run
  *
  * WAMR's sources come from the crate that firmware/ports/posix/Cargo.lock pins, fetched by cargo; or from WAMR_ROOT. LwIP's
  * come from the one that firmware/ports/qemu-rv32/Cargo.lock pins, mbedTLS's from that of firmware/aead/Cargo.lock, or from
@@ -351,11 +352,19 @@ export async function buildFirmware(images = IMAGES) {
   return outcomes;
 }
 
-/** @param {readonly string[]} names */
-async function main(names) {
+/** The name of the emulated boards' image, or of the one for processes if the tools for RISC-V cannot be had. */
+async function imageForBoards() {
+  if ((await missingOf(tools("riscv", "qemu"))) === undefined) return "qemu-rv32-classic";
+  progress("QEMU or a compiler for RISC-V is missing, so the boards will run as processes");
+  return "posix-fast";
+}
+
+/** @param {readonly string[]} args */
+async function main(args) {
+  const names = await Promise.all(args.map((name) => (name === "boards" ? imageForBoards() : name)));
   const unknown = names.find((name) => !IMAGES.some((image) => image.name === name));
   if (unknown !== undefined) {
-    throw new Error(`there is no image "${unknown}": there are ${IMAGES.map(({ name }) => name).join(", ")}`);
+    throw new Error(`there is no image "${unknown}": there are boards, ${IMAGES.map(({ name }) => name).join(", ")}`);
   }
   const images = IMAGES.filter(({ name }) => names.length === 0 || names.includes(name));
   const line = await missing(images);
@@ -368,6 +377,8 @@ async function main(names) {
   }
   if (line !== undefined)
     progress(`left out, as ${lacking.map(({ name }) => name).join(", ")} is missing: install with ${line}`);
+  if (tools("riscv", "qemu").some((tool) => lacking.includes(tool)))
+    progress("`node host/tools/firmware.mjs boards` builds boards that need no tools for RISC-V");
   if (line !== undefined || outcomes.some(({ ok }) => !ok)) process.exitCode = 1;
 }
 

@@ -75,8 +75,10 @@ export function mayInstall() {
   return isInstallingAllowed;
 }
 
+const hasApt = () => process.platform === "linux" && existsSync("/usr/bin/apt-get");
+
 function canUseApt() {
-  return process.getuid?.() === 0 && existsSync("/etc/debian_version") && existsSync("/usr/bin/apt-get");
+  return process.getuid?.() === 0 && existsSync("/etc/debian_version") && hasApt();
 }
 
 /** @param {readonly string[]} packages */
@@ -109,8 +111,8 @@ async function withSettings(settings, action) {
 }
 
 /**
- * The command line that installs those of the tools that the machine lacks; undefined when it lacks none. Installs them
- * first where that is allowed and possible.
+ * How to install the tools that the machine lacks, as a command line where there is apt-get; undefined when it lacks
+ * none. Installs them first where that is allowed and possible.
  * @param {readonly Tool[]} tools
  * @returns {Promise<string | undefined>}
  */
@@ -125,6 +127,8 @@ export async function missingOf(tools) {
   if (lacking.length === 0) return undefined;
   const left = lacking.flatMap((tool) => tool.packages);
   const lines = lacking.flatMap((tool) => tool.otherwise ?? []);
-  if (left.length > 0) lines.unshift(`apt-get install -y ${left.join(" ")}`);
-  return lines.join(" && ");
+  if (left.length === 0) return lines.join(" && ");
+  if (hasApt()) return [`apt-get install -y ${left.join(" ")}`, ...lines].join(" && ");
+  const names = lacking.filter((tool) => tool.packages.length > 0).map(({ name }) => name);
+  return [`your package manager (${names.join(", ")})`, ...lines].join(", and ");
 }

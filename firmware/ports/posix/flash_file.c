@@ -54,7 +54,12 @@ static int erase(void *context, uint32_t sector) {
 
 static int sync_file(void *context) {
   const posix_flash *flash = context;
+#if defined(_POSIX_SYNCHRONIZED_IO) && _POSIX_SYNCHRONIZED_IO > 0
   return fdatasync(flash->file);
+#else
+  /* macOS has no fdatasync. */
+  return fsync(flash->file);
+#endif
 }
 
 /* Whether the file's first bytes are all as erased. */

@@ -15,8 +15,8 @@ import { directoryPath, port } from "../flags/flags.js";
 import { chipsTooSmall } from "../machine/ram.js";
 import { CURL, say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
-import { whyNoBoards } from "./emulated-board.js";
-import { type BoardsPlan, hasBoards, machineFile, settleBoards } from "./plan.js";
+import { runsAsProcess } from "./emulated-board.js";
+import { type BoardsPlan, flashFile, hasBoards, machineFile, settleBoards } from "./plan.js";
 import { BoardsRun, INPUT_HELP } from "./run.js";
 
 const DATA = ".metalraft/boards";
@@ -32,6 +32,7 @@ While they run, type
   ${INPUT_HELP.join("\n  ")}
 
 Each board runs the firmware on an emulated rv32imc, the instruction set of an ESP32-C3. Its flash is a file.
+Without QEMU or the firmware for RISC-V, each board is an ordinary process with the same console.
 Ctrl-C takes the power of all of them away. Started again, they go on from their flash.`;
 
 interface BoardsFlags {
@@ -56,10 +57,9 @@ export function boardsCommand(): Command {
 }
 
 async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Promise<void> {
-  const problem = whyNoBoards();
-  if (problem !== undefined) throw new UsageError(problem);
   const sha256 = file === undefined ? undefined : await checkMachine(file);
   const directory = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
+  const asProcess = runsAsProcess(flashFile(directory, 1));
   makeDirectories(resolve(directory));
   const lock = lockDirectory(directory);
   const stop = onStopSignals(() => process.exit(1));
@@ -72,11 +72,12 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
     const reason =
       data === undefined && file !== undefined ? ": a changed machine keeps the state only with --previous" : "";
     tell(isNew ? `the boards start afresh in ${directory}${reason}` : `the boards continue from ${directory}`);
-    const run = new BoardsRun({ directory, plan, name: file, onLog: (board, line) => tell(`board ${board}: ${line}`) });
+    const onLog = (board: number, line: string) => tell(`board ${board}: ${line}`);
+    const run = new BoardsRun({ directory, plan, asProcess, name: file, onLog });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;
-      for (const line of await describe(run, plan, machineFile(directory))) say(line);
+      for (const line of await describe(run, plan, machineFile(directory), asProcess)) say(line);
       const input = createInterface({ input: process.stdin });
       input.on("line", (line) => void respond(run, line));
       await stop.requested;
@@ -123,6 +124,7 @@ async function describe(
   run: BoardsRun,
   { boards, cluster, datagramKey, server }: BoardsPlan,
   machine: string | undefined,
+  asProcess: boolean,
 ): Promise<string[]> {
   const leader = await run.leader();
   const http = `http://${LOOPBACK}:${server.http}`;
@@ -141,7 +143,7 @@ async function describe(
     ),
   ];
   return [
-    `${boards.length} emulated boards run core ${shippedCore().sha256.slice(0, 16)}`,
+    `${boards.length} ${asProcess ? "boards, as processes under WAMR," : "emulated boards"} run core ${shippedCore().sha256.slice(0, 16)}`,
     `  their cluster's id is ${cluster}`,
     ...(datagramKey === undefined ? [] : [`  datagrams are encrypted with the key in ${datagramKey}`]),
     ...boards.map(({ id, port: udp }) => {

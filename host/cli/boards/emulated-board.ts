@@ -1,10 +1,20 @@
 /**
  * A node on an emulated board: the firmware under QEMU, its flash in a file, its serial console on the process's standard
- * streams, its UDP port on loopback.
+ * streams, its UDP port on loopback. Without QEMU, the firmware's POSIX port runs as a process with the same console.
  */
 
 import { type ChildProcessByStdio, spawn } from "node:child_process";
-import { accessSync, closeSync, constants, existsSync, ftruncateSync, openSync, renameSync, writeSync } from "node:fs";
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  ftruncateSync,
+  openSync,
+  renameSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
@@ -21,6 +31,9 @@ const FLASH = { bytes: 32 << 20, block: 256 << 10, blocks: 64, used: 4096 };
 /** The firmware's log lines when the node runs, and when it cannot run any more. */
 const STARTED = /^metalraft: started in term /;
 const STOPPED = /^metalraft: stopped: (.*)$/;
+/** A process reports its start in JSON, and begins its log lines with its program and its id. */
+const PROCESS_STARTED = /^\{"started":/;
+const PROCESS_PREFIX = /^metalraft-node \d+:/;
 /** A response, which begins with the tag of its command. */
 const RESPONSE = /^(#\d+) (.*)$/;
 /** How many of a board's last log lines are kept, for the error if it ends. */
@@ -51,6 +64,8 @@ export interface EmulatedBoardOptions {
   readonly machine?: string;
   /** Lays the memory out as on an ESP32 with a pool of this size. Otherwise the pool holds any machine. */
   readonly poolBytes?: number;
+  /** Runs the POSIX port with WAMR's fast interpreter, and no emulator. Its flash file has another layout. */
+  readonly asProcess?: boolean;
   /** Receives the board's log lines. */
   readonly onLog?: (line: string) => void;
 }
@@ -59,12 +74,30 @@ export interface EmulatedBoardOptions {
  * Why no board can be emulated here, and what to do about it.
  * @returns undefined if one can
  */
-export function whyNoBoards(interpreter?: Interpreter): string | undefined {
-  if (findImage(interpreter) === undefined) {
-    return `the boards' firmware is not built, or with another core: run \`${HOW_TO_BUILD}\` in a clone of MetalRaft`;
-  }
-  return isOnPath(EMULATOR) ? undefined : `${EMULATOR} is missing: \`apt-get install qemu-system-misc\` installs it`;
+export function whyNoBoards(interpreter: Interpreter = "classic"): string | undefined {
+  if (findImage(interpreter) === undefined) return notBuilt(`qemu-rv32-${interpreter}`);
+  const hint = isOnPath("apt-get") ? "`apt-get install qemu-system-misc` installs it" : "install QEMU";
+  return isOnPath(EMULATOR) ? undefined : `${EMULATOR} is missing: ${hint}`;
 }
+
+/**
+ * Whether boards run as processes. Boards that have a flash stay what they were, and new ones are emulated if possible.
+ * @param flash the flash file of one of them
+ * @throws {UsageError} if they cannot run
+ */
+export function runsAsProcess(flash: string): boolean {
+  const size = existsSync(flash) ? statSync(flash).size : undefined;
+  const problem = whyNoBoards();
+  if (size === FLASH.bytes && problem !== undefined) throw new UsageError(problem);
+  if (size === FLASH.bytes || (size === undefined && problem === undefined)) return false;
+  if (findProgram() !== undefined) return true;
+  throw new UsageError(notBuilt(size === undefined ? "boards" : "posix-fast"));
+}
+
+const notBuilt = (image: string) =>
+  `the boards' firmware is not built, or with another core: run \`${HOW_TO_BUILD} ${image}\` in a clone of MetalRaft`;
+
+const findProgram = () => firmwareImage({ directory: "posix-fast", image: "metalraft-node" });
 
 function findImage(interpreter: Interpreter = "classic"): string | undefined {
   return firmwareImage({ directory: `qemu-rv32-${interpreter}`, image: "metalraft-node.elf" });
@@ -107,17 +140,33 @@ export function keyPath(key: string, machine: string | undefined): string {
   return machine !== undefined && resolve(dirname(key)) === resolve(dirname(machine)) ? basename(key) : resolve(key);
 }
 
-/** The emulator's arguments. */
-function emulatorArguments(options: EmulatedBoardOptions): string[] {
-  const { cluster, datagramKey, electionTimeout, flash, id, interpreter, members, port } = options;
-  const settings = ["metalraft", "--id", `${id}`, "--cluster", `${cluster}`, "--listen", `${LOOPBACK}:${port}`];
+/** The flags that the firmware takes, in the emulator and as a process. */
+function firmwareFlags(options: EmulatedBoardOptions): string[] {
+  const { cluster, datagramKey, electionTimeout, id, members, port } = options;
+  const settings = ["--id", `${id}`, "--cluster", `${cluster}`, "--listen", `${LOOPBACK}:${port}`];
   if (members !== undefined) settings.push("--members", members);
   if (electionTimeout !== undefined) settings.push("--election-timeout", `${electionTimeout}`);
   if (options.machine !== undefined) settings.push("--machine", basename(options.machine));
   if (options.poolBytes !== undefined) settings.push(`--pool=${options.poolBytes}`);
   if (datagramKey !== undefined) settings.push("--datagram-key", keyPath(datagramKey, options.machine));
+  return settings;
+}
+
+/** The command that runs a board. For an emulated one, this also makes its flash. */
+function commandOf(options: EmulatedBoardOptions): string[] {
+  const { asProcess, flash, interpreter, port } = options;
+  if (asProcess) {
+    const program = findProgram();
+    if (program === undefined) throw new UsageError(notBuilt("posix-fast"));
+    return [program, ...firmwareFlags(options), "--flash", resolve(flash)];
+  }
+  const problem = whyNoBoards(interpreter);
+  if (problem !== undefined) throw new UsageError(problem);
+  makeFlash(flash);
+  const settings = ["metalraft", ...firmwareFlags(options)];
   const semihosting = ["enable=on", "target=native", ...settings.map((word) => `arg=${quote(word)}`)].join();
   return [
+    EMULATOR,
     ...["-M", "virt", "-m", "16M", "-cpu", "lowrisc-ibex", "-bios", "none", "-display", "none", "-monitor", "none"],
     ...["-device", `loader,file=${quote(findImage(interpreter) ?? "")}`, "-semihosting-config", semihosting],
     ...["-drive", `if=pflash,unit=1,format=raw,file=${quote(resolve(flash))}`],
@@ -158,12 +207,9 @@ export class EmulatedBoard {
    * @throws {UsageError} with its log, if it ended before
    */
   start(): Promise<void> {
-    const problem = whyNoBoards(this.#options.interpreter);
-    if (problem !== undefined) throw new UsageError(problem);
-    makeFlash(this.#options.flash);
     // Where that can be had, the board ends with this process however that ends.
     const bound = isOnPath("setpriv") ? ["setpriv", "--pdeathsig", "KILL"] : [];
-    const [program = "", ...args] = [...bound, EMULATOR, ...emulatorArguments(this.#options)];
+    const [program = "", ...args] = [...bound, ...commandOf(this.#options)];
     // The firmware splits its command line at blanks, which the machine's directory may have.
     const cwd = this.#options.machine === undefined ? undefined : dirname(this.#options.machine);
     // A group of its own: Ctrl-C is for who has started it.
@@ -181,10 +227,13 @@ export class EmulatedBoard {
       started.once("error", ended);
       started.once("close", ended);
     });
-    createInterface({ input: started.stderr }).on("line", (line) => this.#log(line));
+    createInterface({ input: started.stderr }).on("line", (line) =>
+      this.#log(line.replace(PROCESS_PREFIX, "metalraft:")),
+    );
     return new Promise((resolve, reject) => {
       void this.#ended.then(() => reject(new UsageError(`board ${this.id} has ended:\n${this.#lastLines.join("\n")}`)));
       createInterface({ input: started.stdout }).on("line", (line) => {
+        if (PROCESS_STARTED.test(line)) return resolve();
         const [, tag = "", response = ""] = RESPONSE.exec(line) ?? [];
         this.#waiting.get(tag)?.(response);
         if (!this.#waiting.delete(tag)) this.#log(line);

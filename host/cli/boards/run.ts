@@ -19,6 +19,8 @@ export const INPUT_HELP = [
 export interface BoardsRunOptions {
   readonly directory: string;
   readonly plan: BoardsPlan;
+  /** Whether the boards are processes, and not emulated. */
+  readonly asProcess: boolean;
   /** The file that the user named, for the title of the machine's page. */
   readonly name?: string | undefined;
   /** Receives the members' log lines. */
@@ -93,7 +95,7 @@ export class BoardsRun {
   }
 
   #add(id: number, port: number, members?: string): EmulatedBoard {
-    const { directory, onLog } = this.#options;
+    const { asProcess, directory, onLog } = this.#options;
     const { datagramKey } = this.#plan;
     const machine = machineFile(directory);
     const board = new EmulatedBoard({
@@ -101,6 +103,7 @@ export class BoardsRun {
       cluster: clusterId(this.#plan.cluster),
       port,
       flash: flashFile(directory, id),
+      asProcess,
       ...(members === undefined ? {} : { members }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
       ...(machine === undefined ? {} : { machine }),

@@ -140,7 +140,7 @@ export async function takePictures() {
   const executablePath = chromiumPath();
   let browser;
   try {
-    if (executablePath === undefined) throw new Error("there is no chromium: apt-get install -y chromium");
+    if (executablePath === undefined) throw new Error("there is no chromium on the PATH: install it");
     const url = await new Promise((resolve, reject) => {
       let text = "";
       cluster.stdout.on("data", (chunk) => {

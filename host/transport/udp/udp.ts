@@ -53,6 +53,8 @@ const REFRESH_MS = 30_000;
 const MAX_UNKNOWN_SENDERS = 16;
 /** The socket's receive buffer: room for a burst of the whole cluster. The default holds about 200 datagrams. */
 const RECEIVE_BUFFER_BYTES = 1 << 20;
+/** The socket's send buffer. It also limits the length of a datagram on macOS, where the default is 9,216 bytes. */
+const SEND_BUFFER_BYTES = 128 << 10;
 
 /**
  * A node's transport over UDP, for clusters with boards. Without the option `identity`, it admits members that were
@@ -183,6 +185,7 @@ export class UdpTransport implements Transport {
       });
     });
     this.#socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+    this.#socket.setSendBufferSize(SEND_BUFFER_BYTES);
     this.#boundPort = this.#socket.address().port;
     if (this.#sealer !== undefined && !isIPv6(host)) {
       enableBroadcasts(this.#socket, (datagram, from) => this.#received(datagram, from));

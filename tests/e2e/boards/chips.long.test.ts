@@ -8,6 +8,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { boardIsBuilt } from "../../support/processes/board.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { lockBoardPorts } from "../../support/processes/held-port.js";
@@ -61,18 +62,25 @@ it.skipIf(!canRun)(
   TIMEOUT_MS,
 );
 
-it.skipIf(!canRun)(
-  "metalraft boards shows them over HTTP, takes what is typed, and goes on from their flash, with one key for all",
-  async () => {
+// Without a PATH, there is no QEMU. The second start has one, and must keep the kind of the first.
+it.for([
+  { kind: "emulated", env: {}, isBuilt: canRun },
+  { kind: "as processes", env: { PATH: "" }, isBuilt: boardIsBuilt },
+])(
+  "metalraft boards, $kind, shows them over HTTP, takes what is typed, and goes on from their flash, with one key",
+  { timeout: TIMEOUT_MS },
+  async ({ env, isBuilt, kind }, { skip }) => {
+    skip(!isBuilt, "the firmware is not built");
     await lockBoardPorts();
     const http = await freePort();
     const url = `http://${HOST}:${http}/v1/kv/greeting`;
     const args = ["boards", "--data", temporaryDirectory(), "--http-port", String(http)];
     const datagramKey = join(temporaryDirectory(), "datagrams.key");
     writeFileSync(datagramKey, randomBytes(32).toString("hex"));
-    const start = async (...more: string[]) => {
-      const command = new CliProcess([...args, ...more], { input: true });
+    const start = async (more: string[] = [], variables = {}) => {
+      const command = new CliProcess([...args, ...more], { input: true, env: variables });
       await eventually("the boards", () => (command.stdout.includes("Ctrl-C") ? true : undefined));
+      expect(command.stdout).toContain(kind);
       return command;
     };
     const stop = async (command: CliProcess) => {
@@ -82,7 +90,7 @@ it.skipIf(!canRun)(
     const says = (command: CliProcess, wanted: RegExp) =>
       eventually(String(wanted), () => wanted.exec(command.stdout)?.[1] ?? undefined);
 
-    const command = await start("--datagram-key", datagramKey);
+    const command = await start(["--datagram-key", datagramKey], env);
     const leader = await says(command, /board (\d) .* leads/);
     for (const line of commands("README", "-- boards").flatMap(({ shown }) => shown)) {
       if (/^\d:/.test(line)) await says(command, new RegExp(`(${line.replace(/ \d+/, " \\d+")})`));
@@ -113,5 +121,4 @@ it.skipIf(!canRun)(
     expect(await (await fetch(url)).text()).toBe("still here");
     await stop(again);
   },
-  TIMEOUT_MS,
 );

@@ -2,8 +2,8 @@
  * UdpTransport: delivery in the firmware's frames, bounds, and datagrams that do not belong.
  */
 
-import { createSocket, type Socket } from "node:dgram";
-import { afterEach, expect, it } from "vitest";
+import { createSocket, Socket } from "node:dgram";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { Header } from "../../../../host/core/abi.js";
 import { TransportError } from "../../../../host/traits/transport.js";
 import type { Notice } from "../../../../host/transport/notice.js";
@@ -291,4 +291,11 @@ it("speaks only with members that have the key, unless told otherwise", async ()
   two.transport.send(3, message(3, "open too"));
   await plain.until(() => plain.messages.length === 1);
   expect(one.messages).toEqual([]);
+});
+
+it("makes room to send the longest datagram, which macOS lacks by default", async () => {
+  const setSize = vi.spyOn(Socket.prototype, "setSendBufferSize");
+  onTestFinished(() => setSize.mockRestore());
+  await new TestNode(1).start();
+  expect(setSize.mock.lastCall?.[0]).toBeGreaterThanOrEqual(65_536);
 });

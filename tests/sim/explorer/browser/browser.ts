@@ -82,7 +82,7 @@ export class Explorer {
 
   static async start(): Promise<Explorer> {
     const executablePath = chromiumPath();
-    if (executablePath === undefined) throw new Error("there is no chromium: apt-get install -y chromium");
+    if (executablePath === undefined) throw new Error("there is no chromium on the PATH: install it");
     const { server, url } = await servePage();
     return new Explorer(await chromium.launch({ executablePath }), server, url);
   }
