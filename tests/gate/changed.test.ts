@@ -3,10 +3,13 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { AREAS, changedFiles, testsOf } from "../../host/tools/testing/changed.mjs";
 import { planRun } from "../../host/tools/testing/test.mjs";
+import { skipWithoutGit } from "../support/git.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
+
+beforeEach(({ skip }) => skipWithoutGit({ skip }));
 
 function repository(files: Record<string, string>) {
   const root = temporaryDirectory();

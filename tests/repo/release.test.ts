@@ -3,10 +3,11 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { NAMES_FILE, releasedNames } from "../../host/tools/release/released-names.mjs";
 import { setVersion } from "../../host/tools/release/set-version.mjs";
 import { checkVersions, placesIn, RELEASES_FILE, releasesIn, versionIn } from "../../host/tools/release/versions.mjs";
+import { skipWithoutGit } from "../support/git.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
 
 it("all files name the package's version, and the tests of upgrades start from the previous release", () => {
@@ -28,6 +29,8 @@ it("a release's notes are its section of the changelog, with absolute links and 
 });
 
 describe("set-version", () => {
+  beforeEach(({ skip }) => skipWithoutGit({ skip }));
+
   const NAMES = ["flag serve: --data", "flag serve: --id", "port: mr_tick"];
   const LISTED = "# 7.9.0\nflag serve: --data --id\nport: mr_tick\n";
 
