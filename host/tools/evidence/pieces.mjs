@@ -20,8 +20,8 @@ const MUTANTS = "host/tools/mutants.mjs";
  * @typedef {object} Production
  * @property {string} jobs the number of workers
  * @property {string} scratch a directory for intermediate files, from the root
- * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the replicas'
- *   runs
+ * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the runs of
+ *   replicas or boards
  * @property {(name: string, args: string[], reportsFailures?: boolean) => Promise<string>} run runs Node with arguments
  *   and returns its standard output, which is also kept in `scratch` under the name. A step that has succeeded on this
  *   core and commit is not repeated. With `reportsFailures`, the JSON of a step that has failed is returned too.
@@ -62,7 +62,8 @@ then [compared each run with the TLA+ specification](../spec/README.md#traces). 
 specification allows that step, with the same result.`,
   boards: `Each seed runs five simulated boards under WAMR. An operator changes the members and the machine, while the
 power and the network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules that are checked, and
-what the simulator leaves out. The workers share 30 minutes, and the counts are sums over all seeds.`,
+what the simulator leaves out. **The first line of the output is the result.** The lists below it count how often each
+fault or rare situation occurred in all runs together. An *aimed* power cut strikes while a board writes the thing named.`,
 };
 
 /** The runs that are checked against the specification. */
@@ -141,8 +142,9 @@ export const PIECES = [
     name: "boards",
     title: "A campaign of boards",
     isOfCore: false,
-    produce: async ({ jobs, run }) => {
-      const flags = `--seed 1 --minutes ${30 / Number(jobs)} --jobs ${jobs}`.split(" ");
+    produce: async ({ jobs, run, seeds: { seed = "1", runs, minutes } }) => {
+      const extent = runs === undefined ? `--minutes ${minutes ?? 30 / Number(jobs)}` : `--runs ${runs}`;
+      const flags = `--seed ${seed} ${extent} --jobs ${jobs}`.split(" ");
       return `${ABOUT.boards}\n\n${block(await run("boards", ["host/tools/run.mjs", "sim-boards", ...flags]))}`;
     },
   },

@@ -13,7 +13,7 @@ const MACHINES = join(ROOT, "build/firmware/machines/world");
 /** As in world.h. */
 const VERSIONS = 6;
 const DEFAULT_RUNS = 150;
-/** The default run adds these: a new board must find a leader that has moved, and a small log blocks a leader. */
+/** Added unless --seed or --minutes is given: a new board must find a moved leader, and a small log blocks a leader. */
 const RARE_SEEDS = [3125, 3372];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */
@@ -68,7 +68,7 @@ function readOptions(args) {
     runs: number("runs", runs),
     minutes: number("minutes", Infinity),
     jobs: number("jobs", 2),
-    rareSeeds: (values.seed ?? values.runs ?? values.minutes) === undefined ? RARE_SEEDS : [],
+    rareSeeds: (values.seed ?? values.minutes) === undefined ? RARE_SEEDS : [],
     isVerbose: values.verbose === true,
   };
 }
@@ -130,7 +130,8 @@ export async function simulateBoards(args) {
   const each = ((seconds() * Math.min(jobs, begun)) / begun).toFixed(2);
   for (const rare of rareSeeds) if (!(await runSeed(rare, isVerbose, counters))) failures++;
   const verdict = failures === 0 ? "no rule broken" : `${failures} FAILED`;
-  console.log(`Seeds ${seed} to ${seed + begun - 1} in ${seconds().toFixed(0)} s, ${each} s for each: ${verdict}`);
+  const seeds = [`${seed} to ${seed + begun - 1}`, ...rareSeeds].join(", ");
+  console.log(`Seeds ${seeds} in ${seconds().toFixed(0)} s, ${each} s for each: ${verdict}`);
   if (failures > 0) return false;
   printCounters(counters);
   const unreached = begun < RUNS_THAT_REACH_ALL ? [] : [...counters].filter(([, count]) => count === 0);

@@ -111,10 +111,22 @@ static int32_t watched_restore(void *context, metalraft_reader *reader) {
   return code;
 }
 
+/* A leader proposes the switch that it has rehearsed. An unapplied entry could make the real migration fail. */
+static int32_t watched_rehearse(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]) {
+  board *own = owner_of(context);
+  expect(own, !is_up(own) || (raft(own)->applied == raft(own)->last && index == raft(own)->last + 1),
+         "it proposes a switch before its log is applied");
+  return own->machine.extension->rehearse(context, index, entry);
+}
+
 void watch_machine(board *own) {
   own->watched = own->machine;
   own->watched.apply = watched_apply;
   own->watched.restore = watched_restore;
+  if (!world.is_typed) return;
+  own->watched_extension = *own->machine.extension;
+  own->watched_extension.rehearse = watched_rehearse;
+  own->watched.extension = &own->watched_extension;
 }
 
 void check_members(const board *own, uint64_t index, const uint8_t *configuration) {

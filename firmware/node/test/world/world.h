@@ -46,6 +46,7 @@ typedef struct board {
   /* Its machine, and the copy with checks that its node gets. */
   metalraft_machine machine;
   metalraft_machine watched;
+  metalraft_machine_extension watched_extension;
   int is_started;
   /* When it starts or has started, when its next tick is due, and until when it hangs. */
   uint64_t starts_at;
