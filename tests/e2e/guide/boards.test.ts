@@ -3,13 +3,14 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { until } from "../../firmware/consoles.js";
 import { buildOnFakes, FakeBoard } from "../../firmware/esp-idf/fake-board.js";
 import { BUILT } from "../../firmware/esp-idf/project.js";
 import { Board, type BoardOptions } from "../../support/processes/board.js";
 import { ROOT } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
 import { Reader } from "./reader.js";
-import { commands, snippet } from "./snippets.js";
+import { commands, shapeOf, snippet } from "./snippets.js";
 
 const THREE_BOARDS = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
 const THERMOSTAT = join(BUILT, "../machines/thermostat.wasm");
@@ -216,4 +217,33 @@ test("one .wasm file in Node, in the simulator and among boards", async () => {
   );
   for (const command of commands("wasm-machines", "--previous")) await reader.type(command);
   expect(await reader.run(members, inNode, rest)).toBe("7");
+});
+
+test("a command recognizes a retry by its request id, also on another board and after a restart", async () => {
+  const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
+  reader.write("irrigation.ts", snippet("wasm-machines", "// irrigation.ts") + snippet("wasm-machines", "waterOnce("));
+  await reader.type("metalraft machine build irrigation.ts");
+  const boards = await startBoards(
+    reader,
+    [1, 2],
+    THREE_BOARDS,
+    "--machine",
+    join(reader.directory, "irrigation.wasm"),
+  );
+  const [first, second] = boards as [Board, Board];
+  const total = async (board: Board, line: string) => (await until(board, line, /^ok/)).split(" ")[2];
+  expect(await total(first, "waterOnce 71 1 2.5")).toBe("2.5");
+  for (let request = 1; request < 16; request++) await total(second, `waterOnce ${request} 1 1`);
+  await first.kill().then(() => first.start());
+  for (const board of boards) expect(await total(board, "waterOnce 71 1 2.5")).toBe("2.5");
+  expect(await total(first, "waterOnce 72 1 2.5")).toBe("20");
+  expect(await first.ask("waterOnce 0 1 1")).toMatch(/^refused: /);
+});
+
+test("the reference's board as a process", async () => {
+  const reader = new Reader();
+  const [, { line, shown } = { line: "", shown: [] }] = commands("reference/boards", "metalraft-node --id");
+  const [program = "", ...args] = (await reader.localized(line)).split(" ");
+  const output = execFileSync(join(ROOT, program), args, { cwd: reader.directory, input: "", encoding: "utf8" });
+  expect(shapeOf(output.trim())).toBe(shapeOf(shown.join("\n")));
 });
