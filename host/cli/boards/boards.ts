@@ -142,8 +142,9 @@ async function describe(
       ["  1", name, ...parameters.map((field) => field.name.toUpperCase())].join(" "),
     ),
   ];
+  const kind = asProcess ? "boards, as processes under WAMR," : "emulated boards";
   return [
-    `${boards.length} ${asProcess ? "boards, as processes under WAMR," : "emulated boards"} run core ${shippedCore().sha256.slice(0, 16)}`,
+    `${boards.length} ${kind} run core ${shippedCore().sha256.slice(0, 16)}`,
     `  their cluster's id is ${cluster}`,
     ...(datagramKey === undefined ? [] : [`  datagrams are encrypted with the key in ${datagramKey}`]),
     ...boards.map(({ id, port: udp }) => {

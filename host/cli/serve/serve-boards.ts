@@ -64,8 +64,8 @@ export function addTransportFlags(command: Command): Command {
     .option("--unsealed-too", "with such a key: speak without it to members that have none yet")
     .option(
       "--transport <name>",
-      "tcp, or udp for a cluster with boards: with their datagrams, their plan, a store no larger than theirs, and by " +
-        `default a snapshot after ${BOARD_SNAPSHOTS.entries} entries or ${BOARD_SNAPSHOTS.bytes} bytes`,
+      "tcp, or udp for a cluster with boards: with their datagrams, their plan, a store no larger than theirs, " +
+        `and by default a snapshot after ${BOARD_SNAPSHOTS.entries} entries or ${BOARD_SNAPSHOTS.bytes} bytes`,
       choice(TRANSPORTS),
       "tcp",
     )

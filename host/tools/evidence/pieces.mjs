@@ -63,7 +63,7 @@ specification allows that step, with the same result.`,
   boards: `Each seed runs five simulated boards under WAMR. An operator changes the members and the machine, while the
 power and the network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules that are checked, and
 what the simulator leaves out. **The first line of the output is the result.** The lists below it count how often each
-fault or rare situation occurred in all runs together. An *aimed* power cut strikes while a board writes the thing named.`,
+fault or rare situation occurred in all runs together. An *aimed* power cut strikes during the named write.`,
 };
 
 /** The runs that are checked against the specification. */

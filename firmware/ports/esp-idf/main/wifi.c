@@ -12,8 +12,8 @@
 #include "sdkconfig.h"
 #include "stored_settings.h"
 
-/* The wait before a restart of the driver, in s. It outlasts a few elections, and doubles while restarts do not help. */
 #define LARGER(a, b) ((a) > (b) ? (a) : (b))
+/* The wait before a restart of the driver, in s. It outlasts a few elections, and doubles while nothing helps. */
 #define FIRST_WAIT LARGER(CONFIG_METALRAFT_WIFI_RESTART_AFTER, 5 * CONFIG_METALRAFT_ELECTION_TIMEOUT / 1000)
 #define MAX_WAIT (10 * FIRST_WAIT)
 
