@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
-import { AREAS, changedFiles, testsOf } from "../../host/tools/testing/changed.mjs";
+import { AREAS, changedFiles, nearestTestsOf, testsOf } from "../../host/tools/testing/changed.mjs";
 import { planRun } from "../../host/tools/testing/test.mjs";
 import { skipWithoutGit } from "../support/git.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
@@ -62,6 +62,44 @@ it.each([
   });
   const always = await testsOf(["LICENSE"], root);
   expect((await testsOf([file], root)).filter((name) => !always.includes(name)).join(" ")).toBe(expected);
+});
+
+it.each([
+  ["host/a/one.ts", "dynamic one own star"],
+  ["host/a/two.ts", "dynamic own star two"],
+  ["host/replica.ts", "dynamic own star two"],
+  ["host/index.ts", "dynamic one own star two"],
+])("follows names through index files to %s", async (file, expected) => {
+  const from = 'from "../../host/index.js";';
+  const { root } = repository({
+    "host/a/one.ts": "export const first = 1;",
+    "host/a/two.ts": "export const two = 2; export type Two = 2;",
+    "host/replica.ts": 'export { type Two, two } from "./a/two.js";',
+    "host/index.ts": 'export { first as one } from "./a/one.js";\nexport * from "./replica.js";\nexport const own = 3;',
+    "tests/b/one.test.ts": `import {\n  one as it,\n  type Two,\n} ${from} use(it);`,
+    "tests/b/two.test.ts": `import { two } ${from} use(two);`,
+    "tests/b/own.test.ts": `import { own } ${from} use(own);`,
+    "tests/b/star.test.ts": `import * as all ${from} use(all);`,
+    "tests/b/dynamic.test.ts": `import { one } ${from} use(one, await import("../../host/index.js"));`,
+  });
+  const tests = (await testsOf([file], root)).flatMap((test) => /^tests\/b\/(\w+)/.exec(test)?.[1] ?? []);
+  expect(tests.join(" ")).toBe(expected);
+});
+
+it.each([
+  ["host/a/deep/x.ts", "tests/host/a/deep/one.test.ts tests/sim/catches.test.ts"],
+  ["host/a/untested/x.ts", "tests/host/a/one.test.ts"],
+  ["tests/sim/catches.test.ts", "tests/sim/catches.test.ts"],
+  ["tests/runtimes/a.test.ts", ""],
+  ["host/b/x.ts", ""],
+])("the nearest tests of %s are: %s", async (file, expected) => {
+  const tests = ["tests/sim/catches.test.ts", "tests/sim/host-world/a.test.ts"];
+  const others = ["host/a/one", "host/a/deep/one", "host/a/deep/one.long", "host/top", "runtimes/a"];
+  const { root } = repository({
+    ...Object.fromEntries([...tests, ...others.map((name) => `tests/${name}.test.ts`)].map((test) => [test, ""])),
+    "sim/mutants/hosts.ts": `export const HOST_MUTANTS = ${JSON.stringify([{ file: "host/a/deep/x.ts", tests }])};`,
+  });
+  expect((await nearestTestsOf([file], root)).join(" ")).toBe(expected);
 });
 
 it("names only parts and paths that exist, and reads this repository's imports", async () => {

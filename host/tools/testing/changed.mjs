@@ -1,14 +1,15 @@
 /**
  * Chooses the tests for `npm test -- --changed`. A test belongs to a file if it imports the file, names its path,
- * stands in the directory that mirrors it, or is listed for it in `AREAS`.
+ * stands in the directory that mirrors it, catches one of its mutants, or is listed for it in `AREAS`.
  */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { ROOT } from "../process.mjs";
+import { modulesBehind, textOf } from "./index-files.mjs";
 import { PARTS } from "./parts.mjs";
-import { ownPartsOf } from "./tiers.mjs";
+import { isLongFile, ownPartsOf } from "./tiers.mjs";
 
 /**
  * The parts and directories that use a file without importing it: they start the built programs, compile the file, or
@@ -101,7 +102,10 @@ async function dependencyGraph(root = ROOT) {
   });
   const modules = Object.entries(metafile.inputs).map(([file, { imports }]) => {
     const named = file.startsWith("tests/") ? readFileSync(join(root, file), "utf8").match(NAMED_PATH) : [];
-    return /** @type {const} */ ([file, [...imports.map(({ path }) => path), ...(named ?? [])]]);
+    return /** @type {const} */ ([
+      file,
+      [...imports.flatMap((each) => modulesBehind(root, file, each)), ...(named ?? [])],
+    ]);
   });
   return new Map(modules);
 }
@@ -116,12 +120,47 @@ const withParents = (path) => (path === "." ? [] : [path, ...withParents(posix.d
 const partsOf = (path) => ownPartsOf(path) ?? ["vitest"];
 
 /**
+ * The mutants of the hosts that edit one of these files. They come from the sources, because dist/ may be stale.
+ * @param {readonly string[]} files
+ * @param {string} root
+ */
+async function mutantsOf(files, root) {
+  const entry = join(root, "sim/mutants/hosts.ts");
+  if (!existsSync(entry)) return [];
+  const { build } = await import("esbuild");
+  const { outputFiles } = await build({ entryPoints: [entry], bundle: true, format: "esm", write: false });
+  /** @type {{ HOST_MUTANTS: readonly import("../../../sim/mutants/mutant.js").HostMutant[] }} */
+  const { HOST_MUTANTS } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0]?.text ?? "")}`);
+  return HOST_MUTANTS.filter((mutant) => [mutant, ...(mutant.also ?? [])].some(({ file }) => files.includes(file)));
+}
+
+/**
+ * The short test files that are most likely to notice a mistake in these files: changed tests, the tests of the files'
+ * mutants, and the tests directly in the innermost directory that mirrors a source.
+ * @param {readonly string[]} files From the root, with forward slashes.
+ */
+export async function nearestTestsOf(files, root = ROOT) {
+  const exists = (/** @type {string} */ path) => existsSync(join(root, path));
+  const mirrored = files.flatMap((file) => {
+    if (!/^(host|sim)\/.*\.ts$/.test(file)) return [];
+    const directory = withParents(posix.dirname(`tests/${file}`))
+      .slice(0, -2)
+      .find(exists);
+    return directory === undefined ? [] : readdirSync(join(root, directory)).map((name) => `${directory}/${name}`);
+  });
+  // A mutant with a title names a slow file.
+  const catching = (await mutantsOf(files, root)).flatMap(({ tests, title }) => (title === undefined ? tests : []));
+  const tests = [...new Set([...files, ...catching, ...mirrored])].filter((path) => /^tests\/.*\.test\.ts$/.test(path));
+  return tests.filter((test) => exists(test) && !isLongFile(test) && ownPartsOf(test) === undefined).sort();
+}
+
+/**
  * The parts and paths that test these files, as arguments of `npm test`.
  * @param {readonly string[]} files From the root, with forward slashes.
  */
 export async function testsOf(files, root = ROOT) {
   const graph = await dependencyGraph(root);
-  const affected = new Set(files.flatMap(withParents));
+  const affected = new Set([...files.flatMap(withParents), ...files.map(textOf)]);
   for (let before = 0; affected.size > before; ) {
     before = affected.size;
     for (const [file, paths] of graph) if (paths.some((path) => affected.has(path))) affected.add(file);
@@ -141,6 +180,7 @@ export async function testsOf(files, root = ROOT) {
   const chosen = new Set([
     ...AREAS.flatMap(([pattern, names]) => (files.some((file) => pattern.test(file)) ? names.split(" ") : [])),
     ...nearby.filter((path) => directories.has(path)),
+    ...(await mutantsOf(files, root)).flatMap((mutant) => mutant.tests),
     ...tests.filter((test) => affected.has(test) && isWanted(test)),
   ]);
   if ([...chosen].some((path) => NEEDS_FIRMWARE.test(path))) chosen.add("firmware");

@@ -8,7 +8,7 @@ import { availableParallelism } from "node:os";
 import { relative, resolve, sep } from "node:path";
 import { allowInstalling } from "../packages.mjs";
 import { progress, ROOT } from "../process.mjs";
-import { changedFiles, testsOf } from "./changed.mjs";
+import { changedFiles, nearestTestsOf, testsOf } from "./changed.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
 import { runSideBySide } from "./schedule.mjs";
@@ -189,17 +189,25 @@ function partsOfPath(path) {
 }
 
 /**
- * Runs the tests of the changed files, or with `--list` only prints them.
+ * Runs the tests of the changed files, the nearest ones first, or with `--list` only prints them.
  * @param {string} flag `--changed` or `--changed=BASE`
  * @param {readonly string[]} others The other arguments.
  */
 async function testChanged(flag, others) {
   const files = changedFiles(flag.split("=")[1]);
-  const tests = await testsOf(files);
   progress(
     files.length === 0 ? "no file has changed: name a base, as in --changed=HEAD~1" : `changed: ${files.join(" ")}`,
   );
-  if (!others.includes("--list")) return tests.length === 0 || test(["--long", ...tests, ...others]);
+  const isListing = others.includes("--list");
+  const nearest = await nearestTestsOf(files);
+  if (nearest.length > 0) progress(`the nearest tests: ${nearest.join(" ")}`);
+  if (nearest.length > 0 && !isListing) {
+    // The full run repeats them with their long tests, so it alone decides the exit status.
+    const hasPassed = await test(["--portable", ...nearest]);
+    progress(`the nearest tests have ${hasPassed ? "passed" : "FAILED"}. All tests of the change follow`);
+  }
+  const tests = await testsOf(files);
+  if (!isListing) return tests.length === 0 || test(["--long", ...tests, ...others]);
   for (const name of tests) process.stdout.write(`${name}\n`);
   return true;
 }

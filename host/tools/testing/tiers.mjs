@@ -32,7 +32,10 @@ export const QUICK_FILES = [
   "tests/host/transport/tcp/tcp.test.ts",
   "tests/host/node/node.test.ts",
   "tests/host/replica/{calls,cluster}.test.ts",
+  "tests/host/member/replicas.test.ts",
+  "tests/host/groups/group-host.test.ts",
   "tests/host/server/api/v1/http.test.ts",
+  "tests/sim/simulate/tags.test.ts",
 ];
 
 /** The most that the seconds in {@link CI_LIST} may add up to. To add an entry beyond that, remove another. */
@@ -78,6 +81,17 @@ export const CI_LIST = {
 
 /** The files of vitest's main suite that run only from the long tier on. */
 export const LONG_FILES = ["tests/**/*.long.test.ts", "tests/{e2e,firmware}/**", "tests/sim/{host-world,real-time}/**"];
+
+/**
+ * Whether a test file matches {@link LONG_FILES}. Node 20 has no function for globs.
+ * @param {string} path From the root, with forward slashes.
+ */
+export function isLongFile(path) {
+  /** @type {Record<string, string>} */
+  const syntax = { "**/": "(.*/)?", "**": ".*", "*": "[^/]*", "{": "(", ",": "|", "}": ")", ".": "\\." };
+  const sources = LONG_FILES.map((glob) => glob.replace(/\*\*\/?|[*{,}.]/g, (token) => syntax[token] ?? token));
+  return new RegExp(`^(${sources.join("|")})$`).test(path);
+}
 
 /** The directories outside vitest's main suite, by the parts that run each. */
 export const OWN_SUITES = {
