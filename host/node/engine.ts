@@ -524,6 +524,8 @@ export class Engine<Result> implements NodeContext {
     const error = this.#failure(message, cause);
     if (this.#stage === "starting") this.#calledOff ??= error;
     if (this.#stage !== "running") return;
+    // The report waits until the files are closed, which may take long on a failing disk. A leader's work must not.
+    if (this.core.role === Role.LEADER) queueMicrotask(() => this.#options.onLeader?.(0, this.core.term));
     const report = () => this.#report(error);
     // A storage that failed may also fail to close; report the first failure.
     const why = error.message;

@@ -153,6 +153,21 @@ describe("leadership", () => {
     expect(runs.every(({ signal }) => signal.aborted)).toBe(true);
   });
 
+  it("work is aborted when the leader's disk fails, and not only when its files are closed", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader] = await cluster.startAll(journal);
+    const signals: AbortSignal[] = [];
+    void leader.whileLeader((signal) => signals.push(signal));
+    await cluster.until(() => signals[0]);
+    const { storage } = cluster.disks.get(leader.id) ?? expect.unreachable();
+    vi.spyOn(storage, "close").mockImplementation(() => new Promise((resolve) => setTimeout(resolve, 5000)));
+    vi.spyOn(storage, "append").mockImplementation(() => expect.unreachable("the disk has failed"));
+    leader.commands.add("a").catch(() => undefined);
+    await cluster.until(() => !leader.node.status.running);
+    expect([signals[0]?.aborted, cluster.failures]).toEqual([true, []]);
+    await cluster.until(() => cluster.failures[0]?.message.includes("the disk has failed"));
+  });
+
   it("work that fails rejects, and work that is cancelled does not", async () => {
     const cluster = new VirtualCluster(1);
     const [replica] = await cluster.startAll(journal);

@@ -82,9 +82,9 @@ export class Application {
       run.followsSince = isLeader ? undefined : (run.followsSince ?? milliseconds);
       if (job !== undefined && (!isLeader || term !== job.token)) job.deposedAt ??= milliseconds;
       if (job?.signal.aborted === false && this.#isLongAgo(host, job.deposedAt ?? milliseconds))
-        this.#outlasts(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
+        this.#violate(run, "leader's work", `goes on with the job of term ${job.token}, which it no longer leads`);
       if (this.#isLongAgo(host, run.followsSince ?? milliseconds) && [...run.sending].some(({ aborted }) => !aborted))
-        this.#outlasts(run, "outbox", "goes on with a send after its term");
+        this.#violate(run, "outbox", "goes on with a send after its term");
       if (!isLeader) continue;
       if (run.led?.term !== term) run.led = { term, index: oracle.lastIndex };
       const isPeer = ({ id }: LedgerHost) => id !== host.id && (replica.node.roles(id) & 1) !== 0;
@@ -93,13 +93,6 @@ export class Application {
       if (!isAlone) run.aloneSince = undefined;
       else run.aloneSince ??= Math.max(milliseconds, ...peers.map(({ id }) => network.lastArrival(id, host.id)));
     }
-  }
-
-  /** Reports work that outlasts its term. A node tells its replica of a failure only once its files are closed. */
-  #outlasts(run: Run, rule: string, deed: string): void {
-    const { node, operations } = run.replica;
-    if (node.status.running || operations.hasStopped) this.#violate(run, rule, deed);
-    else if (run.isAlive()) run.oracle.meet("a leader's disk fails, and its files are slow to close");
   }
 
   /** The job of `whileLeader`. It checks that it has all commands of earlier terms, and takes a moment to end. */
