@@ -4,7 +4,20 @@ import { isExposed } from "../../member/notices.js";
 import type { NodeId } from "../../traits/transport.js";
 import { parseAddress } from "../../transport/address.js";
 import type { Names } from "../../transport/names.js";
+import type { Member } from "../cluster/membership.js";
 import type { KnownNotice } from "../notices.js";
+
+/** Matches each spelling of the host that stands for all interfaces, such as 0.0.0.0, :: and ::ffff:0.0.0.0. */
+const WILDCARD = /^([0:]*:ffff:)?[0.:]+$/i;
+
+/** Warns if a member's address is a wildcard. A peer that dials it reaches its own computer. */
+export function checkWildcard({ address, id }: Member): KnownNotice | undefined {
+  if (!WILDCARD.test(parseAddress(address).host)) return undefined;
+  const message =
+    `member ${id} has the address ${address}, at which members on other computers cannot reach it, so the cluster ` +
+    "may not survive the loss of a member: give it an address that its peers can reach, and put the wildcard in listen";
+  return { kind: "wrong-address", message };
+}
 
 export function noDataNotice(id: NodeId): KnownNotice {
   return {

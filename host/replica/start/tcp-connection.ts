@@ -14,7 +14,7 @@ import { type Greeting, greet } from "../../transport/tcp/greet.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { clusterOf, DEFAULT_TIMEOUT } from "../parts.js";
-import { checkLoopback, noDataNotice } from "./setting-checks.js";
+import { checkLoopback, checkWildcard, noDataNotice } from "./setting-checks.js";
 import type { Connection, ConnectionRequest } from "./start.js";
 import { portTlsOf } from "./tls.js";
 
@@ -42,7 +42,8 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     address = formatAddress(localHost, port);
     await record.update({ address });
   }
-  parseAddress(address);
+  const others = members.filter((member) => member.id !== id);
+  for (const notice of [{ id, address }, ...others].map(checkWildcard)) if (notice !== undefined) events.notice(notice);
   const { listen = address } = options;
   if (tls === undefined && isExposed(parseAddress(listen).host)) events.notice(exposureNotice(listen, "tls"));
   const onNotice = (notice: Notice) => {

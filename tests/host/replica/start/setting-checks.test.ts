@@ -1,8 +1,8 @@
 /** The warnings about settings that cannot work in a cluster. */
 
-import { expect, it } from "vitest";
-import { defineMachine, startReplica } from "../../../../host/index.js";
-import { checkLoopback } from "../../../../host/replica/start/setting-checks.js";
+import { expect, it, onTestFinished } from "vitest";
+import { defineMachine, type ReplicaNotice, startReplica } from "../../../../host/index.js";
+import { checkLoopback, checkWildcard } from "../../../../host/replica/start/setting-checks.js";
 import { freePorts } from "../../../support/processes/ports.js";
 
 const HOSTS: Record<string, string> = { debian: "127.0.1.1", local: "::1", near: "10.0.0.1", far: "10.0.0.2" };
@@ -29,4 +29,25 @@ it.each([1, 3])("a member without data warns only if it has peers: %i members", 
   const kinds: string[] = [];
   await (await startReplica(machine, { id: 1, members, onNotice: ({ kind }) => kinds.push(kind) })).stop();
   expect(kinds.includes("no-data-directory")).toBe(size > 1);
+});
+
+it.each([
+  ...["0.0.0.0", "0", "[::]", "[::0]", "[0:0:0:0:0:0:0:0]", "[::ffff:0.0.0.0]"].map((host) => [host, true]),
+  ...["10.0.0.0", "[::1]", "[::ffff:10.0.0.1]", "[ffff::]", "host0"].map((host) => [host, false]),
+])("the address %s is a wildcard: %s", (host, isWildcard) => {
+  expect(checkWildcard({ id: 1, address: `${host}:7001` }) !== undefined).toBe(isWildcard);
+});
+
+it("a member that joins with a wildcard as its address is warned, and works on one computer", async () => {
+  const machine = defineMachine({ name: "m", initial: () => ({}), commands: { run: () => "done" } });
+  const [seed, port] = await freePorts(2);
+  const notices: string[] = [];
+  const onNotice = ({ kind, message }: ReplicaNotice) => kind === "wrong-address" && notices.push(message);
+  const first = await startReplica(machine, { address: `127.0.0.1:${seed}`, onNotice });
+  onTestFinished(() => first.stop());
+  const addresses = { address: `0.0.0.0:${port}`, listen: `127.0.0.1:${port}`, join: first.address };
+  const second = await startReplica(machine, { id: 2, ...addresses, onNotice });
+  onTestFinished(() => second.stop());
+  expect(await second.commands.run()).toBe("done");
+  expect(notices).toEqual([expect.stringContaining(`member 2 has the address 0.0.0.0:${port}, at which`)]);
 });
