@@ -125,6 +125,22 @@ it("without bundles, a start or a restore with another list fails, and loses not
   }
 });
 
+it("scripts that 1.0.0 may have run as one are named at a restore, and not in a deployment", async () => {
+  const first = `${CREATE}; CREATE TABLE a (id INTEGER PRIMARY KEY); CREATE TABLE b (id REFERENCES a ON DELETE CASCADE)`;
+  const scripts = ["INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); DELETE FROM a", DOUBLE];
+  const lone = new Cluster();
+  const restored = { restore: lone.path("backup"), data: lone.path("restored") };
+  const isNamed = async (list: string[], options = {}) => {
+    lone.notices.length = 0;
+    await (await lone.start(listed(first, ...list), options)).commands["add"]?.();
+    return lone.notices.includes("migration-ambiguous");
+  };
+  await (await lone.start(listed(first))).backup(restored.restore);
+  expect(await isNamed(scripts)).toBe(false);
+  expect(await isNamed(scripts, restored)).toBe(true);
+  expect(await isNamed([...scripts, ...scripts], restored)).toBe(false);
+});
+
 it("without bundles, inspect compares the list with the member's own database", async () => {
   const lone = new Cluster();
   const replica = await lone.start(listed(CREATE, DOUBLE));
