@@ -16,6 +16,7 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
+import { PREPARING } from "../../node/snapshot/progress.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import { recordCopiedStore } from "../cluster/store-position.js";
@@ -108,7 +109,7 @@ export class StateReplacement {
    * @throws {StateNeededError} if the replica stops first
    */
   replaceWrong(wrong: WrongState): Promise<"copied" | "kept" | "unwanted"> {
-    const { heartbeat, interpreter, peers, record, runtime, signal } = this.context;
+    const { heartbeat, interpreter, node, peers, queue, record, runtime, signal } = this.context;
     const { journal } = interpreter;
     const { cause, source } = wrong;
     return this.#copying(cause, source, async () => {
@@ -116,6 +117,8 @@ export class StateReplacement {
         if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
         if (!(await succeeds(record.durable()))) continue;
         await wrong.prepare?.();
+        // The source may be lost, and its removal may need this member to store entries.
+        if ((node.report().snapshotActivity ?? PREPARING) !== PREPARING) await queue.admitSnapshot();
         const index = interpreter.reachedIndex;
         const hasSource = source !== undefined && peers().includes(source);
         const isCopied = await (hasSource

@@ -288,7 +288,8 @@ export class Interpreter {
    * @throws if this member cannot apply the entry like the others
    */
   apply(bytes: Uint8Array, index: number): MaybePromise<void> {
-    this.#logIndex = index;
+    // The leader's snapshot may have overtaken the entry. See `QueuedMachine.admitSnapshot`.
+    this.#logIndex = Math.max(this.#logIndex, index);
     if (index <= this.index) return;
     this.index = index;
     const durability = this.#isolating(index);

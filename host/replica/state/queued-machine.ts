@@ -78,6 +78,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #endWork = () => {};
   #isClosed = false;
   #restoration: BytePipe | undefined;
+  /** The restorations that wait for their turn, oldest first. */
+  readonly #waitingRestorations = new Set<BytePipe>();
   /** For each stream that has not ended, the function that abandons it. */
   readonly #streams = new Set<() => void>();
   /** For each stream that has begun to read the state, the function that abandons it. */
@@ -262,12 +264,16 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       pause.resolve();
     };
     const { isSealed } = this;
-    const isClosed = () => this.#isClosed || isSealed;
+    let isDropped = false;
+    const expectOpen = (isOpen = true) => {
+      if (this.#isClosed || !isOpen) throw new Abandoned("the replica has stopped");
+      if (isDropped) throw new Abandoned("the leader's snapshot replaces the state");
+    };
     const { onReadError } = this.#options;
     const pieces = (async function* () {
       try {
         await dequeued.promise;
-        if (isClosed()) throw new Abandoned("the replica has stopped");
+        expectOpen(!isSealed);
         yield* read(pause.resolve);
       } catch (error) {
         onReadError(error);
@@ -278,6 +284,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     })();
     const abandon = () => pieces.return(undefined).finally(end);
     const close = () => {
+      isDropped = true;
       dequeued.resolve();
       abandon().catch(() => undefined);
     };
@@ -286,7 +293,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const next = async () => {
       const result = await pieces.next();
       // A closed generator ends as a complete one does.
-      if (this.#isClosed) throw new Abandoned("the replica has stopped");
+      expectOpen();
       return result;
     };
     // A generator that has not begun would skip its `finally`.
@@ -301,6 +308,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.abandonRestoration();
     const pipe = new BytePipe();
     this.#restoration = pipe;
+    this.#waitingRestorations.add(pipe);
     this.#pushPause(() => this.#restore(pipe));
     return {
       write: (piece) => pipe.write(piece),
@@ -310,6 +318,15 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
         return pipe.isDiscarding;
       },
     };
+  }
+
+  /**
+   * Loads the leader's snapshot ahead of its turn, because the node stores no entries until then. Call it from a task
+   * that may wait for long. Streams that wait are dropped, since they are of an earlier state. Other work stays queued.
+   */
+  async admitSnapshot(): Promise<void> {
+    for (const close of this.#streams) if (!this.#readers.has(close)) close();
+    for (const pipe of [...this.#waitingRestorations]) await this.#restore(pipe);
   }
 
   /** Ends a restoration that the node has given up, because its snapshot is damaged. */
@@ -338,6 +355,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   }
 
   async #restore(pipe: BytePipe): Promise<void> {
+    if (!this.#waitingRestorations.delete(pipe)) return;
     try {
       const reader = new ByteReader(pipe);
       await this.#options.interpreter.restore(await reader.value(), reader.rest());

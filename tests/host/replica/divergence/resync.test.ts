@@ -1,6 +1,7 @@
 /** Members whose platforms compute other values, and the resync that mends them. */
 
 import { describe, expect, it, vi } from "vitest";
+import { Header, MessageKind } from "../../../../host/core/abi.js";
 import { defineMachine, type Machine } from "../../../../host/index.js";
 import { describePlatforms } from "../../../../host/replica/cluster/platforms.js";
 import { mergeOrders } from "../../../../host/replica/divergence/resync.js";
@@ -388,3 +389,33 @@ it("an outvoted leader lets a new member replace the lost source of a resync", a
   await cluster.expectMended("22,a");
   expect(cluster.told).toContain("member 2 keeps its state");
 });
+
+it.each([false, true])(
+  "a member that waits for a lost source takes the leader's snapshot (behind one of its own: %s)",
+  async (takesSnapshot) => {
+    const cluster = new Cluster(3);
+    for (const id of cluster.ids) await cluster.run(id);
+    await cluster.until(() => cluster.versions.every((version) => version === 1));
+    await cluster.command(3, "add", "old");
+    await cluster.isolate(3);
+    await cluster.command(1, "add", "new");
+    await cluster.resync(1);
+    await cluster.sleep(1000);
+    await cluster.crash(1);
+    cluster.drops = (_from, _to, bytes) => bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT;
+    cluster.isolated.clear();
+    const { node, queries } = cluster.member(3);
+    await cluster.until(() => cluster.told.includes("member 3 takes the state of member 1"));
+    if (takesSnapshot) node.snapshot().catch(() => undefined);
+    await cluster.sleep(1000);
+    const reading = queries["lines"]?.(undefined, { consistency: "local", timeout: 60_000 });
+    const onRead = vi.fn();
+    void Promise.resolve(reading).then(onRead);
+    cluster.drops = () => false;
+    await cluster.command(2, "add", "last");
+    expect(onRead).not.toHaveBeenCalled();
+    await cluster.remove(1);
+    await cluster.expectMended("old,new,last");
+    expect(onRead).toHaveBeenCalledWith("old,new,last");
+  },
+);
