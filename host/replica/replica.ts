@@ -254,7 +254,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   get version(): number {
-    return this.#context.interpreter.versions.version;
+    return this.#context.interpreter.release.version;
   }
 
   /**

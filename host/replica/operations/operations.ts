@@ -84,7 +84,7 @@ export class Operations {
 
   /** The digest of the bundle that this member runs. */
   get activeBundle(): string | undefined {
-    return this.context.interpreter.versions.bundle;
+    return this.context.interpreter.release.bundle;
   }
 
   get hasStopped(): boolean {
@@ -174,7 +174,7 @@ export class Operations {
     const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
     return {
       version,
-      activeVersion: context.interpreter.versions.version,
+      activeVersion: context.interpreter.release.version,
       bundle: this.machine.bundle,
       activeBundle: this.activeBundle,
       bundleRefusal: guards.bundles?.refusal,

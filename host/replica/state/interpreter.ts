@@ -223,6 +223,8 @@ export class Interpreter {
   #isolatedIndex = 0;
   #notifiedAt = 0;
   #time = 0;
+  /** While an activation runs, the release before it. */
+  #formerRelease: MachineVersion | undefined;
   #sessions = new SessionTable(LIMITS);
   /** The outcomes and callbacks that wait until the store has the changes. */
   readonly #notifications: (Completion | (() => void))[] = [];
@@ -241,6 +243,11 @@ export class Interpreter {
 
   get #calls(): CallListeners | undefined {
     return this.#options.calls?.();
+  }
+
+  /** The active release, as users are told it. `versions` is ahead of it while a migration runs, which may fail. */
+  get release(): MachineVersion {
+    return this.#formerRelease ?? this.versions.active;
   }
 
   /** The latest time of day in the log. */
@@ -504,6 +511,7 @@ export class Interpreter {
     }
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
+      this.#formerRelease = undefined;
       this.#notifications.push(() => this.#calls?.submitter.activated());
       this.#notifications.push(() => this.#options.onActivated?.(before, index));
       // Other code may give other results to live queries and timers.
@@ -521,6 +529,7 @@ export class Interpreter {
       );
     };
     const fail = (error: unknown) => {
+      this.#formerRelease = undefined;
       const isOfInitial = before.version === 0 && this.#options.store.durability?.isFatal(error) === false;
       if (isOfInitial && this.versions.bundle !== undefined) throw foundingError(this.versions.bundle, error);
       // An activation that this program cannot begin is no failure of its migration.
@@ -531,6 +540,7 @@ export class Interpreter {
     let kind: TransactionKind = migrates ? "migration" : "command";
     if (activation.isStepwise && changesState) kind = before.version === 0 ? "bootstrap" : "stepwise";
     let activating: MaybePromise<void>;
+    this.#formerRelease = before;
     try {
       activating = this.#inTransaction(index, activate, kind);
     } catch (error) {

@@ -67,8 +67,8 @@ export class Upgrades implements LeaderDuties {
 
   /** Whether the cluster runs this member's own release. */
   get isOwnActive(): boolean {
-    const { active } = this.#context.interpreter.versions;
-    return active.version > 0 && supports(active, this.#release);
+    const { release } = this.#context.interpreter;
+    return release.version > 0 && supports(release, this.#release);
   }
 
   /** Why this member's release is not activated, if waiting will not help. Any member with that release may have found the reason. */

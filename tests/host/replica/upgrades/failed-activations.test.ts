@@ -87,6 +87,23 @@ it.each([
   },
 );
 
+it.each([
+  { result: fail, version: 1, bundle: "a" },
+  { result: pass, version: 2, bundle: "b" },
+])("a release is not reported while its migration runs, which then leaves version $version", async (expected) => {
+  const cluster = await found();
+  const reported = async () => {
+    const { operations, version } = cluster.member(1) as unknown as RunningReplica;
+    const { program } = await operations.admin.send(1, { kind: "view" }, 1000);
+    return [version, program?.activeVersion, program?.activeBundle?.[0], operations.isReleaseActive];
+  };
+  cluster.onMigrate = () => pause(1000).then(expected.result);
+  await cluster.deploy();
+  expect(await reported()).toEqual([1, 1, "a", false]);
+  await cluster.expectServed(expected.version);
+  expect(await reported()).toEqual([expected.version, expected.version, expected.bundle, expected.version === 2]);
+});
+
 it("a cluster comes back that release 1.0.0 has left in a failing migration", async () => {
   const cluster = await found();
   cluster.onMigrate = never;
