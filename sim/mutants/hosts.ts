@@ -2,6 +2,7 @@
 
 import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
+import { INVARIANT_MUTANTS } from "./hosts/invariants.js";
 import { LINK_MUTANTS } from "./hosts/links.js";
 import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
@@ -37,4 +38,5 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...STANDING_MUTANTS,
   ...SKIP_VARIABLE_MUTANTS,
   ...OVERLAP_MUTANTS,
+  ...INVARIANT_MUTANTS,
 ];

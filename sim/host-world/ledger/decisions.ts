@@ -21,6 +21,19 @@ export function watchDecisions(replica: RunningReplica, violate: Violate): void 
   watchActivations(replica, violate);
   watchHealing(replica, violate);
   watchForwarding(replica, violate);
+  if (replica.id % 2 === 0) repeatPieces(replica);
+}
+
+/** Asks for each piece of a state twice, as a receiver does whose response is lost. Both must get the same piece. */
+function repeatPieces({ node: { requests } }: RunningReplica): void {
+  const handle = requests.handle.bind(requests);
+  requests.handle = (kind, handler) => {
+    const twice: typeof handler = (request, from) => {
+      Promise.resolve(handler(request, from)).catch(() => undefined);
+      return handler(request, from);
+    };
+    handle(kind, kind === RequestKind.STATE ? twice : handler);
+  };
 }
 
 /**

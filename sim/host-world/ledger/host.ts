@@ -9,6 +9,7 @@ import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
 import type { ReplicaNotice } from "../../../host/replica/notices.js";
 import type { BackupContents, BackupWriter, ReplicaParts } from "../../../host/replica/parts.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
 import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
@@ -51,8 +52,11 @@ export interface LedgerContext extends DefectContext, DialContext {
   readonly members: readonly LedgerHost[];
   readonly aims: { at(host: LedgerHost): StepListener; repeat(run: () => Promise<void>): Promise<void> };
   readonly goals: Set<Goal>;
+  readonly invariants: { watch(host: LedgerHost, replica: RunningReplica, isAlive: () => boolean): void };
   /** The settings that are the same in all releases. `storeMs` is the time of each call of a durable ledger's disk. */
-  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "timerMs"> & { readonly storeMs: number };
+  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "stride" | "timerMs"> & {
+    readonly storeMs: number;
+  };
   /** The SQLite driver. It is set only in a world whose ledger is in SQLite. */
   readonly driver: SqliteDriver | undefined;
   /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
@@ -100,6 +104,8 @@ export class LedgerHost extends ReplicaHost {
   tool: ((process: Incarnation) => Promise<void>) | undefined;
   /** Whether the member has lost its volume, and must stay out of the cluster. */
   isEmptied = false;
+  /** Whether the member is emptied, and its latest start could reach no peer that would have told it so. */
+  isUnaware = false;
   /** Whether the member's store may have entries that a recovery has dropped. */
   mayBeAhead = false;
   /** The program for the member's next start. */
@@ -193,7 +199,7 @@ export class LedgerHost extends ReplicaHost {
     const violate = (deed: string) => isAlive() && world.violate("decisions", `member ${id} ${deed}`);
     return {
       machine: this.#machine,
-      watcher: new Steps(world.aims.at(this), violate),
+      watcher: new Steps(world.aims.at(this), violate, (replica) => world.invariants.watch(this, replica, isAlive)),
       observer: {
         replaced: (index, state) => {
           try {
@@ -228,8 +234,9 @@ export class LedgerHost extends ReplicaHost {
   #machineOf(code: LedgerCode, isAlive: () => boolean): Machine {
     const { driver, operator, settings, traits } = this.world;
     let rehearsals = 0;
-    const onMigrated = ({ items }: Ledger) => {
-      const isActivation = this.replica?.version === code.version;
+    const onMigrated = ({ items }: Ledger, isOnCopy = false) => {
+      const isActivation = this.replica?.operations["context"].interpreter.versions.version === code.version;
+      if (isActivation && isOnCopy) this.world.probe("migrations on a copy");
       if (!isActivation) rehearsals++;
       return isAlive() ? this.#migrate(code, { member: this.id, items, isActivation, rehearsals }) : undefined;
     };
@@ -346,7 +353,7 @@ export class LedgerHost extends ReplicaHost {
     const isLostWithThem =
       world.hosts.some(hasPassed) && !world.hosts.some((each) => each.state !== "retired" && hasPassed(each));
     if (isLostWithThem && message.includes("If all of those are lost"))
-      world.endAt("all members that have passed a migration are lost, which needs a restore");
+      world.endAt("every migrated member is lost before another member has copied its state");
     if (message.includes("migrate()")) return expect("members stopped by a migration");
     // With `restore` and a list that has changed since, it derives another identity.
     const isRefusal = error instanceof LostDataError || error instanceof ForeignMajorityError;
@@ -365,7 +372,7 @@ export class LedgerHost extends ReplicaHost {
     const releases = this.world.members.flatMap(({ kept, running }) => [running, ...kept.values()]);
     this.#askedFor = this.listed === undefined ? releases.find((code) => code && isAsked(code)) : undefined;
     if (this.#askedFor === undefined) return false;
-    this.oracle.meet("a member that joins during a roll-out lacks the active code");
+    this.oracle.meet("a member joins during a roll-out without the active release");
     this.code = this.#askedFor;
     return true;
   }

@@ -14,6 +14,7 @@ import { CarelessCaller } from "./clients/careless-caller.js";
 import { RemoteClient } from "./clients/remote-client.js";
 import type { Defect } from "./faulty-handlers.js";
 import { type Goal, type LedgerContext, LedgerHost, memberOf } from "./host.js";
+import { InvariantChecker } from "./invariant-checker.js";
 import { digestOf, type LedgerCode } from "./machine.js";
 import { LedgerOperator } from "./operator.js";
 import { type Limit, Oracle } from "./oracle.js";
@@ -37,6 +38,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   readonly callers = new Callers(this);
   override readonly operator: LedgerOperator = new LedgerOperator(this, this.callers);
   readonly goals = new Set<Goal>();
+  readonly invariants = new InvariantChecker(this);
   readonly defects = new Set<Defect>();
   readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
@@ -67,7 +69,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     this.activeCode = this.code;
     const timerMs = isApplication === true ? this.random.pick([1, 300, 3000]) : undefined;
     const [hasDigest, storeMs] = [this.random.oneIn(2), this.random.pick([0, 1, 8])];
-    this.traits = { hasCallers: hasCarelessCaller, hasDigest, storeMs, timerMs };
+    const stride = this.driver === undefined ? 1 : this.random.pick([1, 2]);
+    this.traits = { hasCallers: hasCarelessCaller, hasDigest, storeMs, stride, timerMs };
     const listed = this.hosts.map(memberOf);
     for (const host of this.hosts) Object.assign(host, { code: this.code, hasJoined: true, listed });
   }
@@ -129,6 +132,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   protected override check(): void {
     this.#application.check();
+    this.invariants.check();
     // Many events share a millisecond, and these checks are costly.
     if (this.#checkedAt === this.milliseconds) return;
     this.#checkedAt = this.milliseconds;
@@ -171,12 +175,24 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     if (unready !== undefined) return `member ${unready.id} is not ready, or sees a difference`;
     if (members.some(({ view }) => view?.dueAt !== 0)) return "the timer has not fired";
     if (members.some(({ view }) => view?.mail.length !== 0)) return "the outbox has not sent all items";
-    return this.oracle.areEqual(members) ? undefined : "the members differ";
+    return this.oracle.areEqual(members) ? this.invariants.findOpen() : "the members differ";
+  }
+
+  /** Returns a function that tells whether nothing has kept a starting member from some peer since this call. */
+  #watchReach(): () => boolean {
+    const { counts } = this.faults;
+    const obstacles = () => counts.drop + counts.delay + counts.slow + counts.pause + counts.partition;
+    const [before, since, wasWhole] = [obstacles(), this.milliseconds, this.network.isWhole];
+    const replicas = this.members.map(({ up }) => up);
+    const hasRun = ({ resumesAt, up }: LedgerHost) => up !== undefined && replicas.includes(up) && resumesAt <= since;
+    return () => wasWhole && this.network.isWhole && obstacles() === before && this.members.some(hasRun);
   }
 
   #programOf(process: MemberProcess): Program {
     const host = this.hosts[process.id - 1] as LedgerHost;
+    const hasReachedPeer = this.#watchReach();
     const started: Program["started"] = (replica, runtime) => {
+      host.isUnaware = host.isEmptied && !hasReachedPeer();
       host.hasJoined = true;
       this.#standings.watchEntries(host, replica, process.isAlive);
       this.#standings.watchHandOvers(host, replica);

@@ -75,13 +75,15 @@ export interface LedgerProgram extends LedgerCode {
   /** The longest time until the timer is due, in ms. Without it, the ledger has neither a timer nor an outbox. */
   readonly timerMs: number | undefined;
   readonly hasDigest: boolean;
+  /** The step from one release's version to the next. With 2, a release of SQLite has two scripts, and needs a copy. */
+  readonly stride: number;
   /** Whether the machine declares `caller`, and has {@link REFUSE}. */
   readonly hasCallers: boolean;
   readonly drifts: readonly Drift[];
   /** Whether the command at an index has another result than with other releases. */
   isEdited(index: number): boolean;
   /** Called at the end of the migration. It may throw, and for a store of its own, it may return a promise. */
-  readonly onMigrated: ((ledger: Ledger) => MaybePromise<void>) | undefined;
+  readonly onMigrated: ((ledger: Ledger, isOnCopy?: boolean) => MaybePromise<void>) | undefined;
 }
 
 export function emptyLedger(shape: number): Ledger {
@@ -152,8 +154,8 @@ export function withParity(items: readonly number[], parity: number | undefined)
  * @param define makes the machine of an earlier version
  */
 export function baseOf(program: LedgerProgram, define: (program: LedgerProgram) => Machine) {
-  const { drifts, hasCallers, lacksPrevious, previousDrift, version } = program;
-  const earlier = { ...program, version: version - 1, onMigrated: undefined, previousDrift: undefined };
+  const { drifts, hasCallers, lacksPrevious, previousDrift, stride, version } = program;
+  const earlier = { ...program, version: version - stride, onMigrated: undefined, previousDrift: undefined };
   const tags = {
     append: (item: number) => [`${item % 2}`],
     items: (parity?: number) => (parity === undefined ? ["0", "1"] : [`${parity}`]),

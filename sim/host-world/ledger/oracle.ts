@@ -24,19 +24,17 @@ const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
 /** The documented limits that a run may meet. A campaign counts them among its rare paths. */
 export type Limit =
   | "a member loses its data, and reaches no peer at its next start"
-  | "a leader's disk fails, and its files are slow to close"
-  | "a resync loses its source while a member needs the leader's snapshot"
-  | "members without a digest differ unnoticed"
-  | "a source or a joiner gets the leader's state during a resync"
-  | "a member forgets a command that the others have skipped"
-  | "a resync gives effect to calls that were reported as skipped"
-  | "a member leaves before it has reported its migration"
-  | "all members that have passed a migration are lost, which needs a restore"
-  | "a member that joins during a roll-out lacks the active code"
-  | "after a dropped entry, a command and its retry both take effect"
-  | "a crash just after a copy loses the outcome of a keyed command"
-  | "a power failure hides that a store has skipped a command"
-  | "a failure of the disk loses the outcome of a keyed command";
+  | "durable members without a digest come to have different data"
+  | "during a resync, the source or a new member loads the leader's snapshot"
+  | "one member has run a command, and forgets it after the others have skipped it"
+  | "you resync from a member that ran calls which the others had skipped"
+  | "a member migrates, and is removed before it can tell its peers"
+  | "every migrated member is lost before another member has copied its state"
+  | "a member joins during a roll-out without the active release"
+  | "a recovery drops a damaged entry, and a command then runs twice"
+  | "a durable member crashes just after it has copied a peer's state"
+  | "the power fails just after a durable member has skipped a command"
+  | "a disk failure loses the stored result of a command with an idempotency key";
 
 /** A member's state after an entry. */
 export interface View extends Ledger {
@@ -134,7 +132,7 @@ export class Oracle {
       const present = new Set(items);
       for (const item of this.promised.keys()) if (mayDrop && !present.has(item)) this.promised.delete(item);
       if (items.filter((item) => this.#denied.delete(item)).length > 0)
-        this.meet("a resync gives effect to calls that were reported as skipped");
+        this.meet("you resync from a member that ran calls which the others had skipped");
       this.#results.clear();
       for (const [at, item] of items.entries()) this.#results.set(item, at + 1);
       this.#length = items.length;
@@ -164,7 +162,7 @@ export class Oracle {
     // A late message may repeat an alarm that has ended.
     if (this.#state !== "equal" || this.#driftedUpTo > 0 || !ALARMS.includes(kind)) return;
     if (mayLoseWrites && message.includes("which its store has applied"))
-      this.meet("a power failure hides that a store has skipped a command");
+      this.meet("the power fails just after a durable member has skipped a command");
     else this.world.violate("false alarms", `member ${member} reports ${kind}: ${message}`);
   }
 
@@ -205,7 +203,7 @@ export class Oracle {
     if (this.#denied.has(item)) violate("definite errors", `runs item ${item}, whose command has failed definitely`);
     if (view.items.indexOf(item) < view.items.length - 1) {
       if (index > this.rewrittenUpTo) violate("exactly once", `runs item ${item} a second time`);
-      else this.meet("after a dropped entry, a command and its retry both take effect");
+      else this.meet("a recovery drops a damaged entry, and a command then runs twice");
     }
     const { number = 0, source } = this.#submissions.get(item) ?? {};
     if (source !== undefined && !this.#results.has(item)) {
@@ -291,7 +289,7 @@ export class Oracle {
     for (const [other, theirs] of versions) {
       if (theirs === version) continue;
       if (other !== own && [other, own].some(({ state }) => state !== "member"))
-        this.meet("a member leaves before it has reported its migration");
+        this.meet("a member migrates, and is removed before it can tell its peers");
       else violate("equal or named", `runs version ${version}, and member ${other.id} has run version ${theirs}`);
     }
     versions.set(own, version);

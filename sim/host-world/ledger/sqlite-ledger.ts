@@ -16,6 +16,12 @@ type Handler = (ledger: Ledger, ...rest: never[]) => unknown;
 
 const TABLES = `CREATE TABLE items (item INTEGER NOT NULL); CREATE TABLE ledger (shape INTEGER, rest TEXT);
   INSERT INTO ledger VALUES (1, '${JSON.stringify(emptyLedger(1))}')`;
+/** Two scripts that cannot share a transaction: the first needs foreign keys on, and the second needs them off. */
+const CASCADE = "INSERT INTO parents VALUES (1); INSERT INTO children VALUES (1); DELETE FROM parents";
+const REBUILD = "CREATE TABLE scratch (id); DROP TABLE scratch";
+const FAMILY =
+  "CREATE TABLE parents (id INTEGER PRIMARY KEY); CREATE TABLE children (id REFERENCES parents ON DELETE CASCADE)";
+const IS_COPY = "SELECT 1 FROM pragma_database_list WHERE file LIKE '%.new'";
 const READ = `SELECT json_set(rest, '$.shape', shape, '$.items',
   json((SELECT json_group_array(item) FROM (SELECT item FROM items ORDER BY rowid)))) AS text FROM ledger`;
 
@@ -45,27 +51,32 @@ export function readLedger(db: unknown): Ledger {
 
 export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Machine {
   const { commands, due, queries } = handlersOf(program);
-  const step = (_: unknown, at: number) => `ALTER TABLE items ADD v${at + 2}; UPDATE ledger SET shape = shape + 1`;
+  const [tables, ...extras] = program.stride === 1 ? [TABLES, ""] : [`${TABLES}; ${FAMILY}`, CASCADE, REBUILD];
+  const step = (_: unknown, at: number) =>
+    `ALTER TABLE items ADD v${at + 2}; UPDATE ledger SET shape = shape + 1; ${extras[at % extras.length]}`;
   const machine = defineDurableMachine({
     ...baseOf(program, (earlier) => sqliteLedger(earlier, Driver)),
     ...sqliteStore((file) => new Driver(file)),
     atomic: true,
     strict: true,
-    migrations: [TABLES, ...Array.from({ length: program.version - 1 }, step)],
+    migrations: [tables, ...Array.from({ length: program.version - 1 }, step)],
     commands: withoutSources(onDatabase(commands, true)),
     queries: onDatabase(queries, false),
     due: onDatabase(due, false) as Record<string, () => undefined>,
   }) as Machine;
   const migrate: Machine["migrate"] = (db, ...rest) => {
     const migrated = machine.migrate?.(db, ...rest);
-    void program.onMigrated?.(readLedger(db));
+    const ledger = readLedger(db);
+    // On a copy, each transaction calls this function, and runs only some of the scripts.
+    if (ledger.shape === program.version)
+      void program.onMigrated?.(ledger, Boolean((db as Database).prepare(IS_COPY).get()));
     return migrated;
   };
   return { ...machine, migrate };
 }
 
 export function schemasOf(machine: Machine): Promise<ExpectedSchemas> {
-  const key = `${machine.version} ${machine.previous?.version}`;
+  const key = `${machine.migrations?.[0]?.digest} ${machine.version} ${machine.previous?.version}`;
   const reading = schemas.get(key) ?? ExpectedSchemas.read(machine, async () => undefined);
   schemas.set(key, reading);
   return reading;

@@ -50,6 +50,7 @@ export class Steps implements ProcessWatcher {
   constructor(
     private readonly listener: StepListener,
     private readonly violate: Violate,
+    private readonly onReplica: (replica: RunningReplica) => void,
   ) {}
 
   /** Reports each sync of a new record or snapshot as a step. */
@@ -77,6 +78,7 @@ export class Steps implements ProcessWatcher {
 
   watchReplica(replica: RunningReplica): void {
     watchDecisions(replica, this.violate);
+    this.onReplica(replica);
     const { node, operations } = replica;
     const { record } = operations.parts;
     const mark = (step: string | undefined) => step && this.listener.mark(step);

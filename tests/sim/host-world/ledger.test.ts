@@ -60,7 +60,7 @@ describe("a world of replicas", () => {
 
   it("runs migrations and resyncs in SQLite", async ({ skip }) => {
     skip(...WITHOUT_SQLITE);
-    const probes = ["runs of SQLite", "activations cancelled", "notice: store-replaced"];
+    const probes = ["runs of SQLite", "activations cancelled", "migrations on a copy", "notice: store-replaced"];
     await reach("migration:3,split:3,kill", { isDurable: true, isSqlite: true }, probes);
   });
 

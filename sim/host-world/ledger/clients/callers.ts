@@ -91,9 +91,9 @@ export class Callers {
 
   /** Checks that a local query has all items that its member acknowledged, even after a restart without lost writes. */
   readOwn(host: LedgerHost): Promise<Ending> {
-    if (host.isEmptied) host.oracle.meet("a member loses its data, and reaches no peer at its next start");
+    if (host.isUnaware) host.oracle.meet("a member loses its data, and reaches no peer at its next start");
     const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
-    return this.read(host, undefined, host.isEmptied || mayLoseWrites(this.world.settings) ? [] : own);
+    return this.read(host, undefined, host.isUnaware || mayLoseWrites(this.world.settings) ? [] : own);
   }
 
   /** Checks that a live query begins with a current result, also if it shares the work of an earlier one. */
@@ -127,9 +127,9 @@ export class Callers {
     const { settings } = this.world;
     const { copiedIndex = 0 } = up?.operations.parts.record.facts ?? {};
     if (mayLoseWrites(settings) && settings.replicas.isDurable)
-      oracle.meet("a failure of the disk loses the outcome of a keyed command");
+      oracle.meet("a disk failure loses the stored result of a command with an idempotency key");
     else if (oracle.itemsAt((index) => index <= copiedIndex).includes(item))
-      oracle.meet("a crash just after a copy loses the outcome of a keyed command");
+      oracle.meet("a durable member crashes just after it has copied a peer's state");
     else this.world.violate("keys", `on member ${id}, ${message}`);
   }
 

@@ -13,7 +13,7 @@ const STYLES = 7;
 
 export async function deployBundles(task: Task): Promise<void> {
   const { random, world } = task;
-  const draw = (version = world.code.version + Number(random.oneIn(4))): LedgerCode => {
+  const draw = (version = world.code.version + (random.oneIn(4) ? world.traits.stride : 0)): LedgerCode => {
     return { version, style: random.below(STYLES), hasAdded: random.oneIn(2), lacksPrevious: true };
   };
   const roll = async (code: LedgerCode, hosts = task.joined) => {

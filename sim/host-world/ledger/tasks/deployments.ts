@@ -60,7 +60,7 @@ export async function tryWrongPrevious(task: Task): Promise<void> {
   const host = task.pickMember();
   if (task.joined.length < 3) return;
   task.report("deploy", `member ${host.id} gets a wrong previous`);
-  const next = { ...world.code, version: world.code.version + 1 };
+  const next = { ...world.code, version: world.code.version + world.traits.stride };
   const isGone = () => host.state !== "member";
   // No replay meets a recorded outcome, which would stop the member at once.
   host.end("kill");

@@ -18,7 +18,8 @@ const MAX_PAUSE_MS = 1500;
 export async function migrate(task: Task): Promise<void> {
   const { callers, random, world } = task;
   const { code, settings } = world;
-  const next = { ...code, version: code.version + 1, lacksPrevious: code.style !== undefined, migration: undefined };
+  const version = code.version + world.traits.stride;
+  const next = { ...code, version, lacksPrevious: code.style !== undefined, migration: undefined };
   const kind = random.pick(["broken", "data", "data", "service", "service", "service"] as const);
   const victims = random.pick(["all", "all", "the leader", "some"] as const);
   const slowMs = SLOW_TIMEOUTS * settings.capacity.electionTimeout;

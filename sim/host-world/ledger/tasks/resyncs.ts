@@ -29,7 +29,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   const { oracle } = world;
   const isBlind = world.canWait && !world.traits.hasDigest;
   let limit = (): Limit | undefined =>
-    isBlind && plan.isSilent?.() ? "members without a digest differ unnoticed" : undefined;
+    isBlind && plan.isSilent?.() ? "durable members without a digest come to have different data" : undefined;
   let { keeps = false } = plan;
   for (let round = 0; ; round++) {
     const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
@@ -41,7 +41,8 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
     const source = await resync(task, round === 0 ? plan.source : undefined, plan.unfit);
     const hasSnapshot = oracle.told.has(LEADERS_SNAPSHOT);
     const hasSpread = hasSnapshot || world.members.some((host) => !joined.includes(host));
-    limit = () => (isBlind && hasSpread ? "a source or a joiner gets the leader's state during a resync" : undefined);
+    limit = () =>
+      isBlind && hasSpread ? "during a resync, the source or a new member loads the leader's snapshot" : undefined;
     keeps &&= source === plan.source && source.state === "member" && !hasSnapshot;
   }
   const isCalm = ({ up }: LedgerHost) => up?.isReady === true && !up.operations.seesDifference;
@@ -70,7 +71,8 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
     if (host.told.slice(told).includes("state-needed"))
       world.violate("kept or given up", `member ${host.id} has dropped the command at index ${index} by itself`);
   }
-  if (finisher === undefined) oracle.meet("a member forgets a command that the others have skipped");
+  if (finisher === undefined)
+    oracle.meet("one member has run a command, and forgets it after the others have skipped it");
   const keeps = finisher !== undefined && random.oneIn(2);
   const source = keeps ? finisher : world.members.find((host) => host.hasJoined && !finishers().includes(host));
   // Only the finisher's record of its outcomes shows that a skip is the cause.
@@ -84,8 +86,10 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
  * @returns the order's number; 0 if it was not given
  */
 export async function order({ world }: Task, source: LedgerHost, through: LedgerHost): Promise<number> {
-  const outcome = await world.within(REQUEST_MS, async () => through.up?.operations.resync(source.id, REQUEST_MS));
-  if (outcome.kind !== "ok" || outcome.value === undefined) return 0;
+  const { up } = through;
+  const outcome = await world.within(REQUEST_MS, async () => up?.operations.resync(source.id, REQUEST_MS));
+  // The code of a killed process may run on, but nobody gets its response.
+  if (outcome.kind !== "ok" || outcome.value === undefined || through.up !== up) return 0;
   world.log(`a resync from member ${source.id} is ordered through member ${through.id}`);
   return outcome.value.number;
 }
@@ -157,15 +161,5 @@ async function awaitNotice(task: Task, kind: string | undefined, limit: () => Li
 /** Restarts a member that needs it. Now and then the leader compares the states, as it does every 30 s. */
 async function tend({ random, world }: Task): Promise<void> {
   for (const host of world.members) if (host.up?.unreadyReason?.includes("serves no calls")) host.stop();
-  for (const host of world.members.filter((each) => awaitsLostSource(each, world.hosts))) {
-    world.oracle.meet("a resync loses its source while a member needs the leader's snapshot");
-    host.end("kill");
-  }
   if (random.oneIn(10)) await world.within(REQUEST_MS, async () => world.leader()?.node.compareStates());
-}
-
-/** Whether a member reports a slow snapshot while it waits for the lost source of a resync. */
-function awaitsLostSource({ told, up }: LedgerHost, hosts: readonly LedgerHost[]): boolean {
-  if (told.at(-1) !== "snapshot-progress" || up === undefined || up.operations.standing.name === "sound") return false;
-  return hosts.some(({ id, isLost }) => isLost && id === up.operations.parts.record.facts.resync?.from);
 }

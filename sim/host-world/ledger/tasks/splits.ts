@@ -62,6 +62,8 @@ async function overrule(task: Task, wasStable: () => boolean): Promise<void> {
     others.map(({ id }) => id),
   );
   await task.until("a member to miss its leader", () => lone.up?.leader === 0, PATIENCE_MS);
+  // With two orders, the lone member has the higher number, so only the rank can decide for the others.
+  await order(task, lone, lone);
   const isOverruled =
     (await order(task, lone, lone)) &&
     (await task.until("a later order", () => source.up?.leader && order(task, source, source), PATIENCE_MS)) &&
