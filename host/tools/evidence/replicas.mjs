@@ -41,7 +41,7 @@ export function summarizeReplicas(result) {
     problems.join("\n"),
     missed.length > 0 ? `No run reached these rare paths: ${missed.join("; ")}.` : "",
     "## Limits",
-    `The simulator [leaves some things out](${SIMULATORS}#what-the-world-leaves-out). ` +
+    `The simulator [leaves some things out](${SIMULATORS}#what-the-simulator-leaves-out). ` +
       (limits.length > 0
         ? "The runs met these documented limits, which do not count as failures:"
         : "No run met a documented limit."),
