@@ -12,6 +12,7 @@ import { readMachineFile } from "../../wasm-machine/file.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { directoryPath, port } from "../flags/flags.js";
+import { machineKindOf } from "../flags/machine-kind.js";
 import { chipsTooSmall } from "../machine/ram.js";
 import { CURL, say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
@@ -97,6 +98,8 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
  * @returns the SHA-256 of the machine's first version, so that an upgrade finds its boards
  */
 async function checkMachine(file: string): Promise<string> {
+  if (machineKindOf(file) === "bundle")
+    throw new UsageError(`${file} is a directory: boards run only a .wasm file from metalraft machine build`);
   try {
     await loadMachine(file);
     const content = readMachineFile(readFileSync(file));
