@@ -6,7 +6,7 @@ import { completionCommand } from "./completion.js";
 import { configure, type Settings, variableSettings, withSources } from "./flags/configuration.js";
 import { acceptUnits } from "./flags/units.js";
 import { forgetEmptyVariables } from "./process/environment.js";
-import { packageVersion, sayFailure, sayJson } from "./process/output.js";
+import { packageVersion, sayFailure, sayJson, sayRaw } from "./process/output.js";
 
 const EXAMPLES = `
 Examples:
@@ -28,6 +28,7 @@ export async function program(args: readonly string[]): Promise<Command> {
     .addHelpText("after", EXAMPLES)
     .showSuggestionAfterError()
     .showHelpAfterError("(metalraft --help lists all commands)")
+    .configureOutput({ writeOut: sayRaw })
     .exitOverride();
   const called = calledCommand(args);
   for (const listing of COMMANDS) {
@@ -47,7 +48,7 @@ function settled(command: Command, name: string): Command {
   for (const option of [...command.options, ...command.registeredArguments]) acceptUnits(option);
   return command
     .showHelpAfterError(`(metalraft ${name} --help shows every flag, with examples)`)
-    .configureOutput({ outputError: (text, write) => write(withHint(command, text)) })
+    .configureOutput({ writeOut: sayRaw, outputError: (text, write) => write(withHint(command, text)) })
     .exitOverride((error) => {
       error.message = withHint(command, error.message);
       throw error;

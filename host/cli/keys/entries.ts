@@ -2,6 +2,7 @@
 
 import * as v from "#included/valibot";
 import type { EntryJson } from "../../server/api/v1/entry-json.js";
+import { sayRaw } from "../process/output.js";
 
 const revision = v.pipe(v.number(), v.safeInteger());
 
@@ -49,6 +50,6 @@ export function rangeQuery(key: string, isPrefix: boolean | undefined): Record<s
  */
 export function write(bytes: Uint8Array | string): Promise<boolean> {
   return new Promise((resolve) => {
-    process.stdout.write(bytes, (error) => resolve(error === null || error === undefined));
+    sayRaw(bytes, (error) => resolve(error === null || error === undefined));
   });
 }

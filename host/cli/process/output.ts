@@ -2,6 +2,7 @@
 
 import { existsSync, fstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { codeOf, describeFileError, describeUncaughtFileError, reasonOf } from "../../base/fs-errors.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
@@ -11,9 +12,16 @@ export { sentence, UsageError };
 /** The name of curl in commands that are printed. In Windows PowerShell, `curl` is another command with other flags. */
 export const CURL = process.platform === "win32" ? "curl.exe" : "curl";
 
+let results: Writable = process.stdout;
+
+/** Writes results as they are. All of a command's standard output goes through this function. */
+export function sayRaw(bytes: Uint8Array | string, done?: (error: Error | null | undefined) => void): void {
+  results.write(bytes, done);
+}
+
 /** Writes a line of results. */
 export function say(line: string): void {
-  process.stdout.write(`${line}\n`);
+  sayRaw(`${line}\n`);
 }
 
 /** Writes a line of progress. */
@@ -40,25 +48,26 @@ export function sayFailure(error: unknown, asJson: boolean, explain = (message: 
  * progress.
  */
 export function guardOutput(): void {
-  const { stderr, stdout } = process;
   let hasFailed = false;
-  stderr.on("error", () => undefined);
-  stdout.on("error", (error) => {
+  if (fstatSync(process.stdout.fd).isFile()) results = new Writable({ write: writeWhole });
+  process.stderr.on("error", () => undefined);
+  results.on("error", (error) => {
     if (codeOf(error) === "EPIPE" || hasFailed) return;
     hasFailed = true;
     tell(describeFileError("write", "the output", error));
     process.once("exit", () => (process.exitCode = 1));
   });
-  if (!fstatSync(stdout.fd).isFile()) return;
-  // Node's stream for a file ignores a short write, which is how a disk reports that it has just filled up.
-  stdout._write = (chunk: Buffer, _, done) => {
-    try {
-      writeFileSync(stdout.fd, chunk);
-    } catch (error) {
-      return done(error as Error);
-    }
-    done();
-  };
+}
+
+/** Writes to a file. `process.stdout` ignores a short write, which is how a disk reports that it has just filled up. */
+function writeWhole(chunk: Buffer, _: unknown, done: (error?: Error) => void): void {
+  try {
+    writeFileSync(process.stdout.fd, chunk);
+  } catch (error) {
+    done(error as Error);
+    return;
+  }
+  done();
 }
 
 /** package.json, relative to host/cli/ of the sources and to dist/host/cli/ of the package. */
