@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { startBoardMember } from "../../../host/boards/board-member.js";
 import { serveMachine } from "../../../host/cli/machine/serve.js";
+import { MAX_INPUT_BYTES } from "../../../host/wasm-machine/layout.js";
 import { loadMachine, type TypedMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { built, until } from "../../firmware/consoles.js";
 import { Board, boardIsBuilt } from "../../support/processes/board.js";
@@ -16,7 +17,7 @@ const PROBE = built("machines/probe.wasm");
 /** The first load has more entries than a board's log holds. The second has few entries, but too many bytes. */
 const LOADS = [
   { writes: 600, bytes: 3 },
-  { writes: 195, bytes: 1024 },
+  { writes: 190, bytes: 1200 },
 ];
 
 /** Member 1 runs in Node, and members 2 and 3 are boards. */
@@ -44,6 +45,7 @@ async function startMixed() {
   const [second, third] = [boardAt(2), boardAt(3)];
   const [member] = await Promise.all([startMember(), second.start(), third.start()]);
   await until(third, "propose first", /^ok/);
+  await member.catchUp();
   return { member, notices, second, startMember, third };
 }
 
@@ -65,8 +67,12 @@ describe.skipIf(!boardIsBuilt)("among boards", { timeout: 120_000 }, () => {
   it.each(LOADS)("a restarted Node member goes on with a board that missed %o", async ({ bytes, writes }) => {
     const { member, second, startMember, third } = await startMixed();
     await third.kill();
-    const propose = () => member.propose("x".repeat(bytes)).catch(() => undefined);
+    const command = "x".repeat(Math.min(bytes, MAX_INPUT_BYTES));
+    const propose = () => member.propose(command).catch(() => undefined);
     for (let count = 0; count < writes; count++) await eventually("a write", propose);
+    // A machine's longest commands just fit the usual partition, but not a smaller one.
+    const unsnapshotted = () => (member.node.status.applied - member.node.status.snapshotIndex) * command.length;
+    await eventually("a snapshot", () => unsnapshotted() <= 32 << 10 || undefined);
     await second.kill();
     await member.stop();
     await Promise.all([startMember(), third.start()]);
@@ -89,7 +95,6 @@ describe.skipIf(!boardIsBuilt)("among boards", { timeout: 120_000 }, () => {
     onTestFinished(() => served.stop());
     const [passMinute] = intervals.mock.calls.find(([, ms]) => ms === 60_000) ?? [];
     const warning = async () => (await (await fetch(`${served.url}/v1/overview`)).json()).warning;
-    await member.catchUp();
     expect(await warning()).toBeUndefined();
 
     vi.spyOn(member, "digest", "get").mockReturnValue("0".repeat(64));
