@@ -58,6 +58,7 @@ export const CI_LIST = {
   "tests/host/storage/": 60,
   "tests/host/node/": 110,
   "tests/host/client/replica/slow-links.long.test.ts": 20,
+  "tests/bench/links/": 35,
   "tests/runtimes/sqlite-strict.test.ts": 25,
   "tests/runtimes/sqlite-drizzle.test.ts": 40,
   "tests/host/replica/upgrades/migration-list.long.test.ts": 35,
