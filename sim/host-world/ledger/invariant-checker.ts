@@ -114,6 +114,7 @@ class Process {
       session: calls.submitter.session,
       replicated: isSettled && index > 0 ? this.#readReplicated() : {},
       hasJoined: operations.parts.join !== undefined,
+      isNew: host.isNew,
       isCaughtUp: phases.hasReached("caught up"),
     };
   }

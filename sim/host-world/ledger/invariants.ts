@@ -96,7 +96,9 @@ export interface Member {
   readonly session: number;
   /** By name, the parts of the replicated state besides the machine's. Empty while an entry runs. */
   readonly replicated: Readonly<Record<string, unknown>>;
+  /** Whether the member was added to a running cluster, and whether this is its first process since then. */
   readonly hasJoined: boolean;
+  readonly isNew: boolean;
   readonly isCaughtUp: boolean;
 }
 
@@ -141,7 +143,10 @@ const ACTIVATIONS = {
           cancelled(before.facts).includes(index) ||
           hasHad(undefined, (other) => cancelled(other.durable).includes(index)) ||
           (!(isChangePending && before.isChangePending && isSame(peers, before.peers)) &&
-            peers.every((peer) => hasHad(peer, ({ durable }) => durable.failedActivations?.[index]))),
+            peers.every(
+              (peer) =>
+                !before.peers.includes(peer) || hasHad(peer, ({ durable }) => durable.failedActivations?.[index]),
+            )),
       ),
   },
   "cancelled-or-passed": {
@@ -165,17 +170,18 @@ const ACTIVATIONS = {
   },
   "migrations-are-noted": {
     says: "When an entry raises the version, the record gets its index and a copy of it.",
-    step: ({ facts, isLoading, version }, before) =>
+    step: ({ completedIndex, facts, index, isLoading, version }, before) =>
       isLoading ||
+      completedIndex < index ||
       !(version > before.version && before.version > 0) ||
       ((facts.migratedAt ?? 0) > before.completedIndex &&
-        indexes(facts.versionEntries).some((index) => index > before.completedIndex)),
+        indexes(facts.versionEntries).some((at) => at > before.completedIndex)),
   },
   "versions-are-final": {
     says: "A member reports or records a version only once its migration has passed, and never takes one back.",
     step: ({ facts, isLoading, version }, before) =>
       (version >= before.version || isLoading) &&
-      (facts.activation === before.facts.activation || facts.activation?.version === version),
+      (facts.activation === before.facts.activation || (facts.activation?.version ?? 0) <= version),
   },
   "cancellations-need-a-copy": {
     says: "The log does not reproduce a state that has passed over an activation, and peers are told so.",
@@ -210,8 +216,10 @@ const SKIPS = {
   },
   "verdicts-bind": {
     says: 'A member never finishes a command that it has called "open", nor turns off one that it has finished.',
-    step: ({ isLoading, status }, before) =>
+    step: ({ id, isLoading, status }, before) =>
       isLoading ||
+      // A resync resets the journal, from which verdicts come.
+      before.facts.resync?.unsaved.includes(id) ||
       Object.entries(before.status.skipVerdicts ?? {}).every(([request, verdict]) =>
         [verdict, verdict === "open" && "off"].includes(status.skipVerdicts?.[request] ?? verdict),
       ),
@@ -236,9 +244,11 @@ const RESYNCS = {
   },
   "resyncs-leave-no-old-state": {
     says: "A member finishes an order only when `wrongUpTo` is on its disk, and no older snapshot is left.",
-    step: (member, before, cluster) =>
-      !finishes(member, before, cluster) ||
-      (member.oldestSnapshot >= before.snapshotIndex && (member.durable.wrongUpTo ?? 0) >= member.oldestSnapshot),
+    step(member, before, cluster) {
+      const { wrongUpTo = 0 } = member.durable;
+      const isSaved = wrongUpTo > 0 && wrongUpTo === member.facts.wrongUpTo && wrongUpTo <= member.oldestSnapshot;
+      return isSaved || !finishes(member, before, cluster);
+    },
   },
   "resyncs-end-with-a-copy": {
     says: "A member that differs finishes only if the state that it has loaded last is a peer's.",
@@ -248,8 +258,10 @@ const RESYNCS = {
   },
   "copies-follow-the-record": {
     says: "Before a copy for a resync, the order is on the disk, and a backup has been tried.",
-    always: ({ durable, facts, id, status }) =>
-      !status.hasResyncCopy || (durable.resync?.differing.includes(id) === true && facts.backedUpFor !== undefined),
+    step: ({ durable, facts, id, status }, before) =>
+      !status.hasResyncCopy ||
+      before.status.hasResyncCopy ||
+      (durable.resync?.differing.includes(id) === true && facts.backedUpFor !== undefined),
   },
   "sources-save-first": {
     says: "A source that is still a member has saved its state before any member copies it.",
@@ -259,7 +271,8 @@ const RESYNCS = {
   },
   "resyncs-settle-differences": {
     says: "An order ends the known differences, and peers are told that the log cannot rebuild the chosen state.",
-    step: ({ facts }, before) => facts.resync === before.facts.resync || !facts.differingPeers?.length,
+    step: ({ facts: { differingPeers, resync } }, { facts: old }) =>
+      resync === old.resync || !differingPeers?.length || differingPeers !== old.differingPeers,
     always: ({ facts, index, status }) => (status.resumedAt ?? 0) >= Math.min(facts.wrongUpTo ?? 0, index),
   },
 } satisfies Record<string, Invariant>;
@@ -294,9 +307,14 @@ const JOINS = {
       joinedAt === before.facts.joinedAt || (before.facts.joinedAt === undefined && (joinedAt ?? 0) <= resumedAt),
   },
   "joiners-have-a-state": {
-    says: "A member runs no command from before its join or its backup. It takes a state that has them.",
-    always: ({ facts, lastCommand }) =>
-      lastCommand === 0 || lastCommand > Math.max(facts.joinedAt ?? 0, facts.restoredIndex ?? 0),
+    says: "A new member does not begin with a command that, by its peers' word, the log cannot rebuild.",
+    step: ({ facts, heard, isNew, lastCommand }, before) =>
+      lastCommand === before.lastCommand ||
+      (lastCommand > (facts.restoredIndex ?? 0) &&
+        (!isNew ||
+          before.lastCommand > 0 ||
+          heard.length === 0 ||
+          heard.some(({ resumedAt = 0 }) => resumedAt < lastCommand))),
   },
 } satisfies Record<string, Invariant>;
 

@@ -48,7 +48,7 @@ const EDITS: Readonly<Record<keyof typeof INVARIANTS, readonly [Edit, ...Edit[]]
   "copies-get-a-snapshot": [edit(REPLACEMENT, "() => node.snapshot()", "async () => 0")],
   "joins-are-noted-once": [edit("copying/earlier-programs", " || record.facts.joinedAt !== undefined")],
   "joiners-have-a-state": [
-    edit("copying/earlier-programs", "wasNew ? interpreter.resumedAt", "wasNew ? interpreter.index"),
+    edit("copying/earlier-programs", "mustCopy = index > interpreter.heldIndex", "mustCopy = false"),
   ],
   "index-decides-state": [edit(INTERPRETER, "this.#time = head.time;")],
   "sessions-are-private": [edit("calls/submitter", " || nonce !== this.#nonce")],
