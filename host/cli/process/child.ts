@@ -45,7 +45,6 @@ export interface ProgramOptions {
 }
 
 export function runProgram(program: string, args: readonly string[], { env, grace, mark }: ProgramOptions): Child {
-  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
   const root = () => (child.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const job = new Job(root, `${mark}=${env[mark]}`);
   let interruption: "key" | "signal" | undefined;
@@ -57,7 +56,9 @@ export function runProgram(program: string, args: readonly string[], { env, grac
     }
     if (!isKey) child.kill(signal);
   };
+  // The listeners come first, or a signal just after the start would end only this process, and leave the job running.
   for (const signal of SIGNALS) process.on(signal, passOn);
+  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
   const ended = new Promise<number>((resolve, reject) => {
     child.once("error", (error) => {
       const isMissing = codeOf(error) === "ENOENT";
