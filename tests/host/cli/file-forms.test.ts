@@ -96,23 +96,27 @@ test("no command reads a file in another way", () => {
       name.endsWith(".ts") &&
       /import \{[^}]*\breadFile(Sync)?\b[^}]*\} from "node:fs/.test(readFileSync(join(root, name), "utf8")),
   );
-  // No person writes these as text: .wasm files, files of this package, the report of a bundle's check, a pod's own files, a simulated store.
+  // No person writes these as text: .wasm files, files of this package, the report of a bundle's check, a pod's own
+  // files, /proc, a simulated store.
   expect(others.toSorted()).toEqual(
     [
       "host/cli/boards/boards.ts",
       "host/cli/boards/plan.ts",
       "host/cli/bundle.ts",
+      "host/cli/flags/machine-kind.ts",
       "host/cli/init/pack.ts",
       "host/cli/init/starter.ts",
       "host/cli/machine/component.ts",
       "host/cli/machine/deploy.ts",
       "host/cli/machine/earlier.ts",
       "host/cli/machine/machine.ts",
+      "host/cli/machine/main-fixes.ts",
       "host/cli/machine/overview.ts",
       "host/cli/machine/project-directory.ts",
       "host/cli/machine/project.ts",
       "host/cli/pod/kubernetes.ts",
       "host/cli/process/output.ts",
+      "host/cli/process/process-table.ts",
       "sim/host-world/replicas/machine-directory.ts",
     ].map((name) => join(name)),
   );
