@@ -122,6 +122,15 @@ export function checkFiles(files) {
 }
 
 /**
+ * Whether a link leads to source code, which only a clone has. Only the pages that are a map of the code may do that.
+ * @param {string} page
+ * @param {string} link
+ */
+function isToCode(page, link) {
+  return ["README.md", "docs/internals/replicas.md"].includes(page) && !link.endsWith(".md");
+}
+
+/**
  * Checks the links of the package's pages.
  * @param {string} directory The unpacked package.
  * @param {readonly string[]} files
@@ -134,7 +143,7 @@ function deadLinks(directory, files) {
       const prose = readFileSync(join(directory, page), "utf8").replace(/^```.*?^```/gms, "");
       const links = [...prose.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, link = ""]) => link);
       return links
-        .filter((link) => !existsSync(join(directory, dirname(page), link)))
+        .filter((link) => !existsSync(join(isToCode(page, link) ? ROOT : directory, dirname(page), link)))
         .map((link) => `${page}: ${link}`);
     });
   return dead.length > 0 ? `links to files outside the package:\n${dead.join("\n")}` : undefined;
