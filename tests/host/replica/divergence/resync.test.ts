@@ -398,7 +398,9 @@ it.each([false, true])(
     await cluster.until(() => cluster.versions.every((version) => version === 1));
     await cluster.command(3, "add", "old");
     await cluster.isolate(3);
-    await cluster.command(1, "add", "new");
+    // The leader keeps 2 MiB of entries in memory, and would send those instead of a snapshot.
+    const added = Array.from({ length: 30 }, (_, at) => `${at}`.padEnd(100_000));
+    for (const line of added) await cluster.command(1, "add", line);
     await cluster.resync(1);
     await cluster.sleep(1000);
     await cluster.crash(1);
@@ -415,7 +417,8 @@ it.each([false, true])(
     await cluster.command(2, "add", "last");
     expect(onRead).not.toHaveBeenCalled();
     await cluster.remove(1);
-    await cluster.expectMended("old,new,last");
-    expect(onRead).toHaveBeenCalledWith("old,new,last");
+    const lines = ["old", ...added, "last"].join();
+    await cluster.expectMended(lines);
+    expect(onRead).toHaveBeenCalledWith(lines);
   },
 );
