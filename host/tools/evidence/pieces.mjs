@@ -54,16 +54,18 @@ clusters beyond their bounds.
 - *storage*: with \`sync\`, a write is durable at once. With \`async\`, it becomes durable later, and "1 under way"
   allows each node only one pending batch of writes.
 - *members* names the membership changes that are tried: none, one member at a time, or joint consensus.
-- *states* counts the distinct states of the cluster. *found* also counts those that another state made redundant.
+- *found* counts the states of the cluster that the search reached. The search drops a state if another state can do
+  everything that it can, and *states* counts the ones that remain.
 - *transitions* counts the steps that were tried, *a second* is their rate, and *depth* is the longest path.
 - *complete* says whether the search reached every state within its bounds.`,
   traces: `The simulator recorded these runs of the core, with one line for each step of a node. The TLC model checker
 then [compared each run with the TLA+ specification](../spec/README.md#traces). A line is *explained* if the
 specification allows that step, with the same result.`,
-  boards: `Each seed runs five simulated boards under WAMR. An operator changes the members and the machine, while the
-power and the network fail. [Testing](../internals/testing.md#the-boards-world) lists the rules that are checked, and
-what the simulator leaves out. **The first line of the output is the result.** The lists below it count how often each
-fault or rare situation occurred in all runs together. An *aimed* power cut strikes during the named write.`,
+  boards: `Each seed runs five simulated boards under WAMR. A simulated operator adds and removes boards, and deploys new
+versions of the state machine, while the power and the network fail. [Testing](../internals/testing.md#the-boards-world)
+lists the rules that are checked, and what the simulator leaves out. **The first line of the output is the result.** The
+lists below it count how often each fault or rare situation occurred in all runs together.
+An *aimed* power cut strikes during the named write.`,
 };
 
 /** The runs that are checked against the specification. */

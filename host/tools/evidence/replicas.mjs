@@ -1,6 +1,7 @@
 /** Turns the result of a campaign of replicas into a summary: its failures, its limits, and what it has not reached. */
 
 const SIMULATORS = "../reference/simulators.md";
+const GUARANTEES = "../reference/guarantees.md#rare-exceptions-for-replicas";
 const LIMIT = "limit: ";
 
 /**
@@ -43,7 +44,8 @@ export function summarizeReplicas(result) {
     "## Limits",
     `The simulator [leaves some things out](${SIMULATORS}#what-the-simulator-leaves-out). ` +
       (limits.length > 0
-        ? "The runs met these documented limits, which do not count as failures:"
+        ? "The runs met these documented limits, which do not count as failures. " +
+          `[Guarantees](${GUARANTEES}) explains each limit and its terms; "you" is the simulated operator.`
         : "No run met a documented limit."),
     limits.length > 0 ? ["| limit | times |", "|---|---|", ...limits].join("\n") : "",
   ];
