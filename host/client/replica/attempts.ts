@@ -25,6 +25,11 @@ const MAX_PAUSE_MS = 1000;
 const MISS_PAUSE_MS = 10;
 /** The least number of doublings of a member's time limit after a slow schema or `authorize`. */
 const SLOW_CHECK_DOUBLINGS = 2;
+/**
+ * The share of a call's time for which a silent attempt keeps its connection. An application's own `fetch` may have no
+ * other for the retries, but that looks just like a slow response. So only the last retry gets the connection.
+ */
+const YIELD_SHARE = 5 / 6;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 
 export interface AttemptRequest extends EndpointRequest {
@@ -52,7 +57,7 @@ interface Attempt {
   /** The time from which no reply is expected any more, unless the member has started the query. */
   lostAt: number;
   /** The time from which an overdue attempt gives its connection up for a retry at its member. */
-  yieldsAt: number;
+  readonly yieldsAt: number;
   /** Resolves when the attempt is no longer awaited. */
   reply: Promise<Reply>;
   abort(): void;
@@ -181,24 +186,11 @@ export class Attempts {
     return Math.min(this.#grownLimit, awaited, MAX_REQUEST_MS);
   }
 
-  /**
-   * The ms for which an attempt keeps its connection from a retry, although `fetch` may have no other. A member
-   * responds to a command within its limit, so on a quick link, the first silence means that the connection is dead.
-   */
-  #patienceOf({ maxSilence, timeout }: AttemptRequest, limit: number): number {
-    const isQuick = this.#timeouts === 0 && (this.endpoints.quickestMs ?? 0) < this.#grace;
-    return isQuick && maxSilence === undefined ? 0 : Math.max(limit + this.#grace, timeout / 2);
-  }
-
-  #monitorUpload(attempt: Attempt, silence: number, onSilence: () => void): () => void {
+  #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
     const mayBeBalanced = this.endpoints.urls.length === 1;
     // Some slow links have no queue, and so look idle. Their uploads complete because this limit grows.
     const idle = mayBeBalanced ? Math.max(silence, this.#grownLimit + this.#grace) : Number.POSITIVE_INFINITY;
-    const onProbeEnd = () => {
-      // The probe has found another connection, and so will a retry.
-      attempt.yieldsAt = Number.POSITIVE_INFINITY;
-    };
-    return monitorUpload(this.endpoints, attempt.member, { silence, idle, onProbeEnd }, () => {
+    return monitorUpload(this.endpoints, member, { silence, idle }, () => {
       if (mayBeBalanced) this.#mode = "unprobed";
       onSilence();
     });
@@ -206,7 +198,7 @@ export class Attempts {
 
   /** Sends a request to a member. */
   #open(member: number, request: AttemptRequest): Attempt {
-    const { attemptTimeout, runtime } = this.endpoints;
+    const { attemptTimeout, hasOwnFetch, runtime, urls } = this.endpoints;
     const { maxSilence = () => attemptTimeout, onEvents, onReply, signal } = request;
     const begun = runtime.now();
     for (const each of this.#attempts)
@@ -264,17 +256,17 @@ export class Attempts {
     const onProgress = () => {
       cancel();
       attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
-      attempt.yieldsAt = runtime.now() + request.timeout / 2;
       if (isAwaited(attempt)) cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {
       this.#retryAt[member] = runtime.now() + ms;
     };
     const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
-    const yieldsAt = begun + this.#patienceOf(request, limit);
+    const mayBlockRetries = hasOwnFetch && urls.length === 1;
+    const yieldsAt = mayBlockRetries ? begun + YIELD_SHARE * request.timeout : Number.POSITIVE_INFINITY;
     const attempt: Attempt = { member, state: "sent", lostAt, yieldsAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
-    const stopProbes = uploadTime > 0 ? this.#monitorUpload(attempt, silence, onSilence) : undefined;
+    const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
     const listener = { onProgress, onRetryAfter, onStart };

@@ -74,6 +74,8 @@ export interface Endpoints {
   /** The position in `urls` of the member that gets the next request. */
   current: number;
   readonly fetch: Fetch;
+  /** Whether `fetch` is the application's own, whose pool may have a single connection. */
+  readonly hasOwnFetch: boolean;
   /** The application's headers for one request. */
   readonly headers: () => Promise<Readonly<Record<string, string>>>;
   readonly attemptTimeout: number;

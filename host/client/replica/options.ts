@@ -69,6 +69,7 @@ export function endpointsOf(
     urls: list.map((url) => resolveUrl(url).replace(/\/+$/, "")),
     current: 0,
     fetch: credentials === undefined ? send : (url, init) => send(url, { ...init, credentials }),
+    hasOwnFetch: options.fetch !== undefined,
     headers: async () => (typeof headers === "function" ? { ...fixed, ...checkHeaders(await headers()) } : fixed),
     attemptTimeout,
     runtime,

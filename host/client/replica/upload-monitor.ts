@@ -15,23 +15,21 @@ const PROBE = { method: "OPTIONS", path: Path.SESSIONS, body: new Uint8Array(0) 
 /** A probe has waited in a queue if it takes this many ms longer than the client's quickest request. */
 const QUEUE_MS = 50;
 
-export interface UploadOptions {
+export interface UploadLimits {
   /** The ms for which the member may be silent although the link works. */
   readonly silence: number;
   /** The ms for which the link may be idle without a response to the upload. */
   readonly idle: number;
-  /** Called when a probe at the member's URL has got a response, or has failed. */
-  readonly onProbeEnd: () => void;
 }
 
 /**
  * Probes a member, and calls `onSilence` once it exceeds a limit.
  * @returns a function that stops the probes
  */
-export function monitorUpload(endpoints: Endpoints, member: number, options: UploadOptions, onSilence: () => void) {
+export function monitorUpload(endpoints: Endpoints, member: number, limits: UploadLimits, onSilence: () => void) {
   const { quickestMs = 0, runtime, urls } = endpoints;
   const stopped = new AbortController();
-  const pause = () => sleep(runtime, Math.ceil(options.silence / 3), stopped.signal);
+  const pause = () => sleep(runtime, Math.ceil(limits.silence / 3), stopped.signal);
   const giveUp = () => {
     if (stopped.signal.aborted) return;
     stopped.abort();
@@ -43,7 +41,6 @@ export function monitorUpload(endpoints: Endpoints, member: number, options: Upl
     const events = { onProgress: () => (sent.state = "answered"), onRetryAfter() {}, onStart() {} };
     void sendRequest(endpoints, to % urls.length, PROBE, 0, sent.connection, events).then(() => {
       if (sent.state === "open") sent.state = "failed";
-      if (to % urls.length === member && !sent.connection.signal.aborted) options.onProbeEnd();
       sent.isQuick = runtime.now() - begun < quickestMs + QUEUE_MS;
     });
     return sent;
@@ -65,7 +62,7 @@ export function monitorUpload(endpoints: Endpoints, member: number, options: Upl
       }
       own.connection.abort();
       if (!own.isQuick) idleSince = runtime.now();
-      else if (runtime.now() - idleSince >= options.idle) giveUp();
+      else if (runtime.now() - idleSince >= limits.idle) giveUp();
     }
   };
   void run();

@@ -246,6 +246,23 @@ it.each([
   expect([uploads.length, uploads[0]?.init.signal.aborted, await result]).toEqual([1, false, 7]);
 });
 
+it.each([
+  { fetch: "its own", ms: 4000, timeout: 6000 },
+  { fetch: "its own", ms: 8000, timeout: 10_000 },
+  { fetch: "its own", ms: 24_000, timeout: 30_000 },
+  { fetch: "the global", ms: 29_000, timeout: 30_000 },
+])("with one URL and $fetch fetch, a response that takes $ms ms is awaited", async ({ fetch, ms, timeout }) => {
+  const answer = (request: ScriptedRequest) => {
+    if (request.url.endsWith("sessions")) request.reply({ result: 1 });
+    else setTimeout(() => request.init.signal.aborted || request.reply({ result: [{ result: 7 }] }), ms);
+  };
+  const { client } = scriptedClient(answer, { timeout }, ["http://a"], fetch === "the global");
+  const results: unknown[] = [];
+  void outcomeOf(client.commands.add()).then((result) => results.push(result));
+  await pass(ms + 10);
+  expect(results).toEqual([7]);
+});
+
 it("a cluster that needs 10 s for each commit gets that time", async () => {
   const { client } = scriptedClient((request) => {
     const limit = Number(request.init.headers["metalraft-timeout"]);

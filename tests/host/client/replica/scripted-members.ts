@@ -87,11 +87,15 @@ export class ScriptedRequest {
   }
 }
 
-/** @param answer is called for each request */
+/**
+ * @param answer is called for each request
+ * @param isGlobal whether the client finds `fetch` as a global, and not among its options
+ */
 export function scriptedClient(
   answer?: (request: ScriptedRequest) => void,
   options: ClientOptions = {},
   urls = ["http://a", "http://b", "http://c"],
+  isGlobal = false,
 ) {
   vi.useFakeTimers();
   const requests: ScriptedRequest[] = [];
@@ -101,14 +105,16 @@ export function scriptedClient(
       requests.push(request);
       answer?.(request);
     });
+  if (isGlobal) vi.stubGlobal("fetch", fetch);
   const client = connectOn<{ commands: { add: Handler }; queries: Record<"one" | "two", Handler> }>(
     VIRTUAL_RUNTIME,
     urls,
-    { fetch, ...options },
+    isGlobal ? options : { fetch, ...options },
   );
   onTestFinished(() => {
     client.close();
     vi.useRealTimers();
+    if (isGlobal) vi.unstubAllGlobals();
   });
   return {
     client,
