@@ -36,7 +36,7 @@ import { watchInitial } from "./faulty-code/stuck-handlers.js";
 import { ProgramGuards } from "./guards.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
-import { restoreIfNew, runsRestoringProgram } from "./operations/restore.js";
+import { restoreIfNew } from "./operations/restore.js";
 import { Outboxes } from "./outbox/outboxes.js";
 import { DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { Shutdown } from "./shutdown.js";
@@ -75,8 +75,9 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
       directory: async () => parts.directory?.(),
       hasLog: parts.record.hasRun,
       notice(notice) {
-        // In a deployment, the scripts run for the first time, so there is no earlier result that could differ.
-        if (notice.kind !== "migration-ambiguous" || runsRestoringProgram(parts)) parts.events?.notice(notice);
+        // Without a restore, the scripts run for the first time, so there is no earlier result that could differ.
+        const isRestored = parts.record.facts.restoredIndex !== undefined;
+        if (notice.kind !== "migration-ambiguous" || isRestored) parts.events?.notice(notice);
       },
     };
     const open = () => machine.openStore(environment);
@@ -254,7 +255,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   get version(): number {
-    return this.#context.interpreter.release.version;
+    return this.#context.interpreter.activeVersion;
   }
 
   /**

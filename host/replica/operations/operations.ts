@@ -174,7 +174,7 @@ export class Operations {
     const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
     return {
       version,
-      activeVersion: context.interpreter.release.version,
+      activeVersion: context.interpreter.activeVersion,
       bundle: this.machine.bundle,
       activeBundle: this.activeBundle,
       bundleRefusal: guards.bundles?.refusal,

@@ -53,11 +53,6 @@ export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promi
   }
 }
 
-/** Whether this member has restored a backup, and has not been started with another version of the machine since. */
-export function runsRestoringProgram({ record: { facts } }: Pick<ReplicaParts, "record">): boolean {
-  return (facts.program?.since ?? 0) < (facts.restoredIndex ?? 0);
-}
-
 /** Handles `restore` on a member that has run. It does nothing there, so a newly added backup is reported. */
 async function skipRestore(parts: ReplicaParts, open: () => BackupContents): Promise<void> {
   const { events, id, record } = parts;

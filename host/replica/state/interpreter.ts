@@ -250,6 +250,11 @@ export class Interpreter {
     return this.#formerRelease ?? this.versions.active;
   }
 
+  /** The version of `release`, without a copy of its list of commands. */
+  get activeVersion(): number {
+    return (this.#formerRelease ?? this.versions).version;
+  }
+
   /** The latest time of day in the log. */
   get time(): number {
     return this.#time;

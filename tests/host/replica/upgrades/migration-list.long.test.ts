@@ -125,7 +125,7 @@ it("without bundles, a start or a restore with another list fails, and loses not
   }
 });
 
-it("scripts that 1.0.0 may have run as one are named at a restore, and not in a deployment", async () => {
+it("scripts that 1.0.0 may have run as one are named only in a restored cluster", async () => {
   const first = `${CREATE}; CREATE TABLE a (id INTEGER PRIMARY KEY); CREATE TABLE b (id REFERENCES a ON DELETE CASCADE)`;
   const scripts = ["INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); DELETE FROM a", DOUBLE];
   const lone = new Cluster();
@@ -138,7 +138,9 @@ it("scripts that 1.0.0 may have run as one are named at a restore, and not in a 
   await (await lone.start(listed(first))).backup(restored.restore);
   expect(await isNamed(scripts)).toBe(false);
   expect(await isNamed(scripts, restored)).toBe(true);
-  expect(await isNamed([...scripts, ...scripts], restored)).toBe(false);
+  const restoredFirst = { ...restored, data: lone.path("restored-first") };
+  expect(await isNamed([], restoredFirst)).toBe(false);
+  expect(await isNamed(scripts, restoredFirst)).toBe(true);
 });
 
 it("without bundles, inspect compares the list with the member's own database", async () => {
