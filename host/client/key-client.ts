@@ -83,7 +83,7 @@ export class KeyClient {
   readonly #nodes: NodeAddress[];
   readonly #timeout: number;
   #hasDiscovered = false;
-  /** How long a node may be silent in the first round of a request, in ms, if there are others to ask. */
+  /** How long a node may be silent in the first attempt of a request, in ms, if there are others to ask. */
   #failoverMs = RESPONSE_TIMEOUT_MS;
 
   /**
@@ -144,8 +144,8 @@ export class KeyClient {
   }
 
   /**
-   * From now on, leaves a silent node soon enough to keep a lease. Each further round over the nodes waits twice as
-   * long, so a slow cluster is still served. Only for clients whose requests may all be repeated.
+   * From now on, leaves a silent node soon enough to keep a lease. Each further attempt waits twice as long, so a
+   * slow link or cluster is still served. Only for clients whose requests may all be repeated.
    * @param ttl the lease's time to live, in seconds
    */
   failOverInTime(ttl = ASSUMED_TTL_S): void {
@@ -166,9 +166,9 @@ export class KeyClient {
     const deadline = performance.now() + within;
     const enough = isIdempotent(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
-    for (let round = 0; ; round++) {
-      const pause = Math.min(PAUSE_MIN_MS * 2 ** round, PAUSE_MAX_MS);
-      const limit = this.#nodes.length > 1 ? this.#failoverMs * 2 ** round : RESPONSE_TIMEOUT_MS;
+    let limit = this.#nodes.length > 1 ? this.#failoverMs : RESPONSE_TIMEOUT_MS;
+    for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
+      const isImpatient = limit < RESPONSE_TIMEOUT_MS;
       const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];
       for (const node of [...this.#nodes]) {
         const left = deadline - performance.now();
@@ -182,8 +182,9 @@ export class KeyClient {
         }
         if (tried.next === "nobody") throw tried.error;
         failures.push(tried);
+        limit *= 2;
       }
-      const mayBeSlow = limit < RESPONSE_TIMEOUT_MS && failures.some(({ isSilent }) => isSilent);
+      const mayBeSlow = isImpatient && failures.some(({ isSilent }) => isSilent);
       const isHopeless = !isStubborn && !mayBeSlow && failures.every(({ next }) => next === "another");
       // There may have been no time for another round.
       if (error === undefined || failures.length > 0) error = errorOf(failures.map((failure) => failure.error));

@@ -2,11 +2,12 @@
 
 import { isIP } from "node:net";
 import { Command, InvalidArgumentError } from "#included/commander";
-import { DAY_MS } from "../certs/certificate.js";
+import { DAY_MS, daysOf } from "../certs/certificate.js";
 import {
   type CertifiedNode,
   CLIENT,
   certificateOf,
+  hasAuthority,
   holderOf,
   holdersIn,
   makeCertificates,
@@ -69,7 +70,7 @@ export function certsCommand(): Command {
     )
     .option(
       "--days <n>",
-      "how long they are valid; with --node, --nodes or --client, only those are renewed",
+      "how long they are valid; with --node, --nodes or --client, no others change their period",
       wholeNumber(1, MAX_DAYS),
       DEFAULT_DAYS,
     )
@@ -88,13 +89,15 @@ function runCerts({ client, days, directory, json, node: named = [], nodes }: Ce
   const wanted = [...others.filter(({ id }) => named.every((one) => one.id !== id)), ...named];
   const clients = client ?? (there.clients.length > 0 ? there.clients : [CLIENT]);
   const namesNodes = nodes !== undefined || named.length > 0;
-  const isSelective = command.getOptionValueSource("days") !== "default" && (namesNodes || client !== undefined);
-  /** With --days, a line that names some holders leaves the existing certificates of the others alone. */
+  const namesSome = namesNodes || client !== undefined;
+  const isSelective = command.getOptionValueSource("days") !== "default" && namesSome && hasAuthority(directory);
+  /** With --days, a line that names some holders leaves the others alone, if it would change their period. */
   const isKept = (holder: string) => {
     const kept = isSelective ? certificateOf(directory, holder) : undefined;
-    if (kept !== undefined && Date.parse(kept.validTo) < Date.now() + (days - 1) * DAY_MS)
+    if (kept === undefined || daysOf(kept) === days) return false;
+    if (Date.parse(kept.validTo) < Date.now() + (days - 1) * DAY_MS)
       tell(`warning: ${holder}.pem is not renewed, because it is not named. It expires on ${kept.validTo}`);
-    return kept !== undefined;
+    return true;
   };
   const files = makeCertificates(directory, {
     nodes: wanted.filter(({ id }) => namesNodes || !isKept(holderOf(id))),

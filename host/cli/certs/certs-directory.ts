@@ -105,6 +105,11 @@ export function holdersIn(directory: string): Holders {
   return { nodes, clients };
 }
 
+/** Whether the directory has an authority's key. A new authority would invalidate all certificates. */
+export function hasAuthority(directory: string): boolean {
+  return existsSync(filesOf(directory, AUTHORITY).key);
+}
+
 /** A holder's certificate; undefined if it has none that can be read. */
 export function certificateOf(directory: string, holder: string): X509Certificate | undefined {
   try {

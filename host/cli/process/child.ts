@@ -7,10 +7,10 @@ import { codeOf } from "../../base/fs-errors.js";
 import { Job } from "./job.js";
 import { tell, UsageError } from "./output.js";
 
-/** The signals that ask a program to end. */
-const STOPS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP"];
+/** The signals that ask a program to end. SIGHUP is not among them, because it may also ask for a reload. */
+const STOPS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM"];
 /** Signals that are passed on. Only the program gets them, because it may stop its workers in an order of its own. */
-const SIGNALS = [...STOPS, "SIGUSR1", "SIGUSR2"] as const;
+const SIGNALS = [...STOPS, "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 /** The signals that a terminal sends to this process and to its child alike. */
 const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
 /** The number that shells add to a signal's number to make an exit status. */
@@ -47,13 +47,11 @@ export interface ProgramOptions {
 export function runProgram(program: string, args: readonly string[], { env, grace, mark }: ProgramOptions): Child {
   const root = () => (child.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const job = new Job(root, `${mark}=${env[mark]}`);
-  let interruption: "key" | "signal" | undefined;
+  let isInterrupted = false;
   const passOn = (signal: NodeJS.Signals) => {
     const isKey = process.stdin.isTTY && KEYS.includes(signal);
-    if (STOPS.includes(signal)) {
-      interruption = isKey ? "key" : "signal";
-      job.scan();
-    }
+    isInterrupted ||= STOPS.includes(signal);
+    job.scan();
     if (!isKey) child.kill(signal);
   };
   // The listeners come first, or a signal just after the start would end only this process, and leave the job running.
@@ -66,12 +64,12 @@ export function runProgram(program: string, args: readonly string[], { env, grac
       reject(new UsageError(`cannot run ${program}: ${reason}`, isMissing ? "no program" : "failed"));
     });
     child.once("exit", (code, signal) => {
-      if (signal !== null) interruption ??= "signal";
+      isInterrupted ||= signal !== null;
       resolve(signal === null ? (code ?? 1) : statusOf(signal));
     });
   }).then(async (status) => {
-    // After a key, the other processes have had their signal too, and may be cleaning up.
-    if (interruption !== undefined) await endJob(job, interruption === "key" ? grace / 3 : 0, grace);
+    // A terminal or a supervisor signals the other processes too, so they may be cleaning up.
+    if (isInterrupted) await endJob(job, grace / 3, grace);
     return status;
   });
   const stop = () => {
@@ -79,7 +77,7 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   };
   ended.then(stop, stop);
   const kill: Child["kill"] = (signal) => {
-    interruption = "signal";
+    isInterrupted = true;
     job.kill(signal);
   };
   return { ended, kill };

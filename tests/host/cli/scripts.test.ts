@@ -3,13 +3,16 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { nodesOf } from "../../../host/cli/admin/flags.js";
 import { certificateOf } from "../../../host/cli/certs/certs-directory.js";
 import { listProcesses } from "../../../host/cli/process/process-table.js";
 import { nodeAdvice } from "../../../host/client/admin-client.js";
+import { KeyClient } from "../../../host/client/key-client.js";
 import { startServer } from "../../../host/server/start-server.js";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
@@ -54,10 +57,10 @@ describe.skipIf(isWindows)("the job of a lock", () => {
   const step = (setup = "") => `sh -c '${setup} echo step $$; exec sleep 600'`;
   const isRunning = (pid: number) => listProcesses().some((each) => each.pid === pid);
 
-  async function hold(script: string, ttl = 60) {
+  async function hold(script: string, ttl = 9) {
     const url = await serverUrl();
     const flags = ["--ttl", `${ttl}`, "--node", url];
-    const lock = spawn(process.execPath, [MAIN, "lock", "job", ...flags, "--", "sh", "-c", script]);
+    const lock = spawn(process.execPath, [MAIN, "lock", "job", ...flags, "--", "sh", "-c", script], { detached: true });
     onTestFinished(() => void lock.kill());
     const ended = once(lock, "exit");
     const [line] = await once(lock.stdout, "data");
@@ -97,6 +100,21 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     expect(isRunning(pid)).toBe(true);
   });
 
+  test("a step's cleanup gets no second signal after its whole group has had one", async () => {
+    const cleanup = "process.once('SIGTERM', () => setTimeout(() => console.log('clean') ?? process.exit(), 500))";
+    const program = `${cleanup}; console.log('step ' + process.pid); setInterval(() => {}, 1000)`;
+    const { lock } = await hold(`'${process.execPath}' -e "${program}"; echo done`, 600);
+    process.kill(-Number(lock.pid), "SIGTERM");
+    expect(await text(lock.stdout)).toBe("clean\n");
+  });
+
+  test("a script that handles SIGHUP is not interrupted by it", async () => {
+    const { ended, lock, pid } = await hold(`trap 'got=1' HUP; ${step()} & until [ "$got" ]; do sleep 0.1; done`);
+    lock.kill("SIGHUP");
+    expect(await ended).toEqual([0, null]);
+    expect(isRunning(pid)).toBe(true);
+  });
+
   test("other signals reach only the script", async () => {
     const { lock, pid } = await hold(`trap 'echo reloaded' USR2; ${step()} & wait; wait`);
     lock.kill("SIGUSR2");
@@ -119,6 +137,7 @@ describe("certs changes only what it names", () => {
     ["--client client --days 7", "client", "client.pem was issued for 365 days, and is renewed for 7"],
     ["--node 2=b --days 7", "node-2", "node-2.pem was issued for 365 days, and is renewed for 7"],
     ["--nodes 1 --days 730", "node-1", "client.pem is not renewed, because it is not named"],
+    ["--nodes 2 --days 365", "client node-1 node-2", ""],
     ["--days 730", "client node-1 node-2", "node-1.pem was issued for 365 days, and is renewed for 730"],
     ["--client intern", "intern node-1 node-2", ""],
     ["--node 2=b", "client node-2", ""],
@@ -131,6 +150,15 @@ describe("certs changes only what it names", () => {
     const { stderr } = await certs(line);
     expect([...before.keys()].filter((holder) => serial(holder) !== before.get(holder)).join(" ")).toBe(renewed);
     expect(stderr).toEqual(warning === "" ? "" : expect.stringContaining(warning));
+  });
+
+  test("a new authority renews all certificates", async () => {
+    const directory = temporaryDirectory();
+    await writtenBy(["certs", "--directory", directory], 0);
+    rmSync(join(directory, "ca.pem"));
+    rmSync(join(directory, "ca-key.pem"));
+    const { stdout } = await writtenBy(["certs", "--directory", directory, "--nodes", "3", "--days", "7"], 0);
+    expect(stdout).toContain("client.pem");
   });
 
   test("a new directory gets all certificates, and a renewal without --days warns", async () => {
@@ -176,6 +204,22 @@ describe("a command that runs for long leaves a frozen node", () => {
     freeze();
     await Promise.race([printed(command, "8 s\nlease"), command.ended]);
     expect(command.stdout).toContain("8 s\nlease");
+  });
+
+  test("and gives each further node twice as long, in case the link is slow", async () => {
+    const limits: number[] = [];
+    // Each node reports that it has used up its time.
+    const server = createHttpServer(({ headers }, response) => {
+      if (limits.push(Number(headers["metalraft-timeout"])) === 3) response.end();
+      else response.writeHead(503).end('{"error":"timeout","message":"too slow"}');
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close());
+    const node = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+    const client = new KeyClient([node, { ...node }, { ...node }], 600);
+    client.failOverInTime(6);
+    await client.bytes({ method: "GET", path: "/v1/kv/a" });
+    expect(limits).toEqual([900, 1800, 3600]);
   });
 
   test("lease keep-alive --once", async () => {
