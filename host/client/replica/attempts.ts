@@ -57,7 +57,7 @@ interface Attempt {
   /** The time from which no reply is expected any more, unless the member has started the query. */
   lostAt: number;
   /** The time from which an overdue attempt gives its connection up for a retry at its member. */
-  readonly yieldsAt: number;
+  yieldsAt: number;
   /** Resolves when the attempt is no longer awaited. */
   reply: Promise<Reply>;
   abort(): void;
@@ -256,6 +256,7 @@ export class Attempts {
     const onProgress = () => {
       cancel();
       attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
+      attempt.yieldsAt = Number.POSITIVE_INFINITY;
       if (isAwaited(attempt)) cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {

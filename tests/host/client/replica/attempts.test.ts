@@ -263,6 +263,16 @@ it.each([
   expect(results).toEqual([7]);
 });
 
+it("with one URL, a late response that has begun is not closed for the last retry", async () => {
+  const answer = (request: ScriptedRequest) => void (request.url.endsWith("sessions") && request.reply({ result: 1 }));
+  const { client, requests } = scriptedClient(answer, {}, ["http://a"]);
+  void outcomeOf(client.commands.add());
+  await pass(20_000);
+  const first = requests.find(({ url }) => url.endsWith("commands"))?.begin(CBOR_TYPE);
+  await pass(9000);
+  expect(first?.init.signal.aborted).toBe(false);
+});
+
 it("a cluster that needs 10 s for each commit gets that time", async () => {
   const { client } = scriptedClient((request) => {
     const limit = Number(request.init.headers["metalraft-timeout"]);
