@@ -144,8 +144,8 @@ export class KeyClient {
   }
 
   /**
-   * From now on, leaves a silent node soon enough to keep a lease. Each further attempt waits twice as long, so a
-   * slow link or cluster is still served. Only for clients whose requests may all be repeated.
+   * From now on, leaves a silent node soon enough to keep a lease. The limit doubles whenever an attempt has used
+   * most of it, so a slow link or cluster is still served. Only for clients whose requests may all be repeated.
    * @param ttl the lease's time to live, in seconds
    */
   failOverInTime(ttl = ASSUMED_TTL_S): void {
@@ -182,7 +182,8 @@ export class KeyClient {
         }
         if (tried.next === "nobody") throw tried.error;
         failures.push(tried);
-        limit *= 2;
+        const spent = left - (deadline - performance.now());
+        if (spent > limit / 2) limit *= 2;
       }
       const mayBeSlow = isImpatient && failures.some(({ isSilent }) => isSilent);
       const isHopeless = !isStubborn && !mayBeSlow && failures.every(({ next }) => next === "another");

@@ -15,6 +15,8 @@ const SIGNALS = [...STOPS, "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
 /** The number that shells add to a signal's number to make an exit status. */
 const SIGNALLED = 128;
+/** The longest wait before an interrupted job gets SIGTERM. Docker kills this process after ten seconds. */
+const CLEANUP_MS = 5000;
 /** The ms between two checks whether a job has ended. */
 const POLL_MS = 100;
 /** The number of checks after which the wait is reported. */
@@ -69,7 +71,7 @@ export function runProgram(program: string, args: readonly string[], { env, grac
     });
   }).then(async (status) => {
     // A terminal or a supervisor signals the other processes too, so they may be cleaning up.
-    if (isInterrupted) await endJob(job, grace / 3, grace);
+    if (isInterrupted) await endJob(job, Math.min(grace / 3, CLEANUP_MS), grace);
     return status;
   });
   const stop = () => {

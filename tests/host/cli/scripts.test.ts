@@ -210,8 +210,9 @@ describe("a command that runs for long leaves a frozen node", () => {
     const limits: number[] = [];
     // Each node reports that it has used up its time.
     const server = createHttpServer(({ headers }, response) => {
-      if (limits.push(Number(headers["metalraft-timeout"])) === 3) response.end();
-      else response.writeHead(503).end('{"error":"timeout","message":"too slow"}');
+      const limit = Number(headers["metalraft-timeout"]);
+      if (limits.push(limit) === 3) response.end();
+      else setTimeout(() => response.writeHead(503).end('{"error":"timeout","message":"too slow"}'), 0.7 * limit);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => void server.close());
