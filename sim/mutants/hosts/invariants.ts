@@ -20,7 +20,7 @@ const EDITS: Readonly<Record<keyof typeof INVARIANTS, readonly [Edit, ...Edit[]]
   "failures-stay": [edit(ACTIVATIONS, "...record.facts.failedActivations, ")],
   "results-are-durable": [edit(ACTIVATIONS, "isNoted ? index : Math.min(index, migratedAt - 1)", "index")],
   "migrations-are-noted": [edit("guards", "this.failedActivations.notePass(index)", "void index")],
-  "versions-are-final": [edit(INTERPRETER, "this.#formerRelease ?? ")],
+  "versions-are-final": [edit(INTERPRETER, "this.#formerRelease = before;")],
   "cancellations-need-a-copy": [edit(INTERPRETER, "this.resumedAt = Math.max(this.resumedAt, index);")],
   "bundles-outlast-snapshots": [edit("upgrades/bundle-guard", "base < until", "index <= until")],
   "rules-are-durable": [
