@@ -49,7 +49,9 @@ export function sayFailure(error: unknown, asJson: boolean, explain = (message: 
  */
 export function guardOutput(): void {
   let hasFailed = false;
-  if (fstatSync(process.stdout.fd).isFile()) results = new Writable({ write: writeWhole });
+  // Windows reports a full disk as an error, and under Wine, fstat fails for a redirected output.
+  if (process.platform !== "win32" && fstatSync(process.stdout.fd).isFile())
+    results = new Writable({ write: writeWhole });
   process.stderr.on("error", () => undefined);
   results.on("error", (error) => {
     if (codeOf(error) === "EPIPE" || hasFailed) return;
