@@ -38,7 +38,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   readonly callers = new Callers(this);
   override readonly operator: LedgerOperator = new LedgerOperator(this, this.callers);
   readonly goals = new Set<Goal>();
-  readonly invariants = new InvariantChecker(this);
+  readonly invariants: InvariantChecker = new InvariantChecker(this);
   readonly defects = new Set<Defect>();
   readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
