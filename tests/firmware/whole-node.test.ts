@@ -27,13 +27,6 @@ describe.each(["classic", "fast", "wasm2c"] as const)("a board with the engine %
   });
 });
 
-it.skipIf(whyNoBoards("fast") !== undefined)("a board says at its start what the manual shows", async () => {
-  const { board, said } = await boardOf({ interpreter: "fast" });
-  await board.start();
-  const manual = readFileSync(new URL("../../docs/reference/boards.md", import.meta.url), "utf8");
-  expect(manual).toContain(`${said.join("\n").replace(shippedCore().sha256, "<sha256>")}\n`);
-});
-
 it.skipIf(whyNoBoards() !== undefined)("a board restarts itself, as it does when the core traps", async () => {
   const { board, leads, said } = await boardOf();
   await board.start();

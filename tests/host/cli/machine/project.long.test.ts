@@ -30,7 +30,7 @@ function desk() {
   const run = async (command: string, ...words: string[]) => {
     write.mockClear();
     await machineCommand().parseAsync([command, at("count.ts"), ...words], { from: "user" });
-    return write.mock.calls.join("");
+    return write.mock.calls.map(([text]) => text).join("");
   };
   writeFileSync(at("count.ts"), "let count = 0; export function up(): i32 { return ++count; }\n");
   return { at, run };
