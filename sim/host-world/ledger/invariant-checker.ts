@@ -83,7 +83,7 @@ class Process {
     const { calls, node, operations } = replica;
     const { peers, phases, record } = operations["context"];
     const { indexes } = operations["snapshots"];
-    const { changePending, snapshotIndex } = node.status;
+    const { changePending, leader, snapshotIndex } = node.status;
     const [status, ...heard] = operations["guards"].monitor.statuses().flatMap(([, each]) => each ?? []);
     const { changedAt, completedIndex, index, journal, resumedAt, storedIndex } = interpreter;
     // Until its record is on the disk, a migration may still fail in the next run.
@@ -91,6 +91,7 @@ class Process {
     return {
       id: host.id,
       peers: peers(),
+      leader,
       isChangePending: changePending,
       facts: record.facts,
       durable: record.durableFacts,

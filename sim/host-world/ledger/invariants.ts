@@ -26,6 +26,8 @@ import type { Activation } from "../../../host/replica/state/versions.js";
 export interface Member {
   readonly id: number;
   readonly peers: readonly number[];
+  /** The leader that it knows, or 0. */
+  readonly leader: number;
   /** Whether the member's latest list of peers is uncommitted, so that the next leader may take it back. */
   readonly isChangePending: boolean;
 
@@ -308,12 +310,14 @@ const JOINS = {
   },
   "joiners-have-a-state": {
     says: "A new member does not begin with a command that, by its peers' word, the log cannot rebuild.",
-    step: ({ facts, heard, isNew, lastCommand }, before) =>
+    step: ({ facts, heard, isNew, lastCommand, leader, peers }, before) =>
       lastCommand === before.lastCommand ||
       (lastCommand > (facts.restoredIndex ?? 0) &&
         (!isNew ||
           before.lastCommand > 0 ||
           heard.length === 0 ||
+          // It asks the leader, whose word is not in `heard` until the replay has reached the leader's own join.
+          !peers.includes(leader) ||
           heard.some(({ resumedAt = 0 }) => resumedAt < lastCommand))),
   },
 } satisfies Record<string, Invariant>;
