@@ -25,11 +25,8 @@ const MAX_PAUSE_MS = 1000;
 const MISS_PAUSE_MS = 10;
 /** The least number of doublings of a member's time limit after a slow schema or `authorize`. */
 const SLOW_CHECK_DOUBLINGS = 2;
-/**
- * The share of a call's time for which a silent attempt keeps its connection. An application's own `fetch` may have no
- * other for the retries, but that looks just like a slow response. So only the last retry gets the connection.
- */
-const YIELD_SHARE = 5 / 6;
+/** The least ms for which a silent attempt keeps its connection. Under a short time limit, it may just be slow. */
+const MIN_YIELD_MS = 28_500;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 
 export interface AttemptRequest extends EndpointRequest {
@@ -56,8 +53,6 @@ interface Attempt {
   state: "sent" | "overdue" | "started" | "stalled" | "ended";
   /** The time from which no reply is expected any more, unless the member has started the query. */
   lostAt: number;
-  /** The time from which an overdue attempt gives its connection up for a retry at its member. */
-  yieldsAt: number;
   /** Resolves when the attempt is no longer awaited. */
   reply: Promise<Reply>;
   abort(): void;
@@ -73,6 +68,8 @@ export class Attempts {
   #lastMiss: string | undefined;
   #failures = 0;
   #timeouts = 0;
+  /** The number of heads and parts of responses that have arrived. */
+  #received = 0;
   /**
    * How the next attempt differs, after the last failure:
    * - "patient": a schema or `authorize` was slow, so a longer silence is expected.
@@ -196,13 +193,28 @@ export class Attempts {
     });
   }
 
+  /**
+   * An application's own `fetch` may have a single connection, so that a silent attempt blocks its retries. That looks
+   * just like a slow response. So the attempt is closed only if nothing has arrived when its calls are about to fail.
+   * @returns a function that cancels this
+   */
+  #yieldAtLast(request: AttemptRequest, begun: number, abort: () => void): (() => void) | undefined {
+    const { hasOwnFetch, quickestMs = GRACE_MS, runtime, urls } = this.endpoints;
+    const mayBlockRetries = hasOwnFetch && urls.length === 1 && request.onEvents === undefined;
+    const isRetryQuick = quickestMs < GRACE_MS && uploadTimeOf(request.body.length) === 0;
+    const delay = Math.max(MIN_YIELD_MS, request.timeout - GRACE_MS);
+    if (!mayBlockRetries || !isRetryQuick || delay > MAX_REQUEST_MS) return undefined;
+    const received = this.#received;
+    return runtime.after(Math.max(0, begun + delay - runtime.now()), () => {
+      if (this.#received === received) abort();
+    });
+  }
+
   /** Sends a request to a member. */
   #open(member: number, request: AttemptRequest): Attempt {
-    const { attemptTimeout, hasOwnFetch, runtime, urls } = this.endpoints;
+    const { attemptTimeout, runtime } = this.endpoints;
     const { maxSilence = () => attemptTimeout, onEvents, onReply, signal } = request;
     const begun = runtime.now();
-    for (const each of this.#attempts)
-      if (each.member === member && each.state === "overdue" && begun >= each.yieldsAt) each.abort();
     const checkTime = this.#mode === "patient" ? this.#firstLimit * 2 ** SLOW_CHECK_DOUBLINGS + this.#grace : 0;
     const silence = Math.max(attemptTimeout, checkTime, this.#nextSilence);
     const uploadTime = this.#mode === "unprobed" ? 0 : extraTimeOf(request, silence);
@@ -226,6 +238,7 @@ export class Attempts {
       this.#attempts.delete(attempt);
       attempt.state = "ended";
       cancel();
+      cancelYield?.();
       signal.removeEventListener("abort", abort);
       resolve(reply);
       onReply?.(reply);
@@ -240,6 +253,7 @@ export class Attempts {
       if (isOpenStream || this.#hasOverdue(member)) return abort();
       cancel();
       attempt.state = isStarted(attempt) ? "stalled" : "overdue";
+      if (attempt.state === "overdue") cancelYield = this.#yieldAtLast(request, begun, abort);
       resolve(SILENT);
     };
     const onStart = () => {
@@ -256,17 +270,16 @@ export class Attempts {
     const onProgress = () => {
       cancel();
       attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
-      attempt.yieldsAt = Number.POSITIVE_INFINITY;
+      this.#received++;
       if (isAwaited(attempt)) cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {
       this.#retryAt[member] = runtime.now() + ms;
     };
     const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
-    const mayBlockRetries = hasOwnFetch && urls.length === 1;
-    const yieldsAt = mayBlockRetries ? begun + YIELD_SHARE * request.timeout : Number.POSITIVE_INFINITY;
-    const attempt: Attempt = { member, state: "sent", lostAt, yieldsAt, reply: nextReply(), abort };
+    const attempt: Attempt = { member, state: "sent", lostAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
+    let cancelYield: (() => void) | undefined;
     const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);

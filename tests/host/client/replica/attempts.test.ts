@@ -247,29 +247,44 @@ it.each([
 });
 
 it.each([
-  { fetch: "its own", ms: 4000, timeout: 6000 },
-  { fetch: "its own", ms: 8000, timeout: 10_000 },
-  { fetch: "its own", ms: 24_000, timeout: 30_000 },
-  { fetch: "the global", ms: 29_000, timeout: 30_000 },
-])("with one URL and $fetch fetch, a response that takes $ms ms is awaited", async ({ fetch, ms, timeout }) => {
+  { fetch: "its own", bytes: 10, ms: 5950, timeout: 6000 },
+  { fetch: "its own", bytes: 10, ms: 19_900, timeout: 20_000 },
+  { fetch: "its own", bytes: 10, ms: 28_400, timeout: 30_000 },
+  { fetch: "its own", bytes: 10, ms: 48_400, timeout: 50_000 },
+  { fetch: "its own", bytes: 200_000, ms: 29_900, timeout: 30_000 },
+  { fetch: "the global", bytes: 10, ms: 29_900, timeout: 30_000 },
+])("with one URL and $fetch fetch, the response to $bytes bytes is awaited for $ms ms", async (row) => {
+  const { bytes, fetch, ms, timeout } = row;
   const answer = (request: ScriptedRequest) => {
     if (request.url.endsWith("sessions")) request.reply({ result: 1 });
     else setTimeout(() => request.init.signal.aborted || request.reply({ result: [{ result: 7 }] }), ms);
   };
   const { client } = scriptedClient(answer, { timeout }, ["http://a"], fetch === "the global");
   const results: unknown[] = [];
-  void outcomeOf(client.commands.add()).then((result) => results.push(result));
+  void outcomeOf(client.commands.add(new Uint8Array(bytes))).then((result) => results.push(result));
   await pass(ms + 10);
   expect(results).toEqual([7]);
 });
 
-it("with one URL, a late response that has begun is not closed for the last retry", async () => {
+it("with one URL, a request is not closed for a last retry on a link that has never been quick", async () => {
+  const answer = (request: ScriptedRequest) =>
+    void setTimeout(() => request.init.signal.aborted || request.reply({ result: 7 }), 29_900);
+  const result = outcomeOf(scriptedClient(answer, {}, ["http://a"]).client.queries.one());
+  await pass(30_000);
+  expect(await result).toBe(7);
+});
+
+it.each([
+  ["its response has begun", (first?: ScriptedRequest) => first?.begin(CBOR_TYPE)],
+  ["a retry has had a response", (_?: ScriptedRequest, last?: ScriptedRequest) => last?.reply(BUSY)],
+])("with one URL, a late request is not closed for the last retry if %s", async (_, respond) => {
   const answer = (request: ScriptedRequest) => void (request.url.endsWith("sessions") && request.reply({ result: 1 }));
   const { client, requests } = scriptedClient(answer, {}, ["http://a"]);
   void outcomeOf(client.commands.add());
   await pass(20_000);
-  const first = requests.find(({ url }) => url.endsWith("commands"))?.begin(CBOR_TYPE);
-  await pass(9000);
+  const first = requests.find(({ url }) => url.endsWith("commands"));
+  respond(first, requests.at(-1));
+  await pass(9900);
   expect(first?.init.signal.aborted).toBe(false);
 });
 
