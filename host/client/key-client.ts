@@ -5,6 +5,7 @@
  */
 
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
@@ -63,7 +64,7 @@ export interface RetryOptions {
   readonly isStubborn?: boolean;
   /** Asks only the nodes that are already known, and does not report retries. */
   readonly isQuiet?: boolean;
-  /** Stops the retries when it is aborted. */
+  /** Ends the request when it is aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -79,12 +80,14 @@ type Attempt<T> =
       readonly isSilent?: boolean;
     };
 
+type Reader<T> = (response: IncomingMessage, node: NodeAddress) => Promise<T>;
+
 export class KeyClient {
   readonly #nodes: NodeAddress[];
   readonly #timeout: number;
   #hasDiscovered = false;
-  /** How long a node may be silent in the first attempt of a request, in ms, if there are others to ask. */
-  #failoverMs = RESPONSE_TIMEOUT_MS;
+  /** The ms after which a request is also sent to the next node; undefined if only one node is asked at a time. */
+  #failoverMs: number | undefined;
 
   /**
    * @param nodes HTTP addresses, at least one
@@ -105,7 +108,7 @@ export class KeyClient {
    * @throws {UsageError} if the request is refused, or nobody answers in time
    */
   bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
-    return this.#ask(asked, (response) => wholeBody(response), retry);
+    return this.#ask(asked, readAll, retry);
   }
 
   /** Sends a request, and resolves with the JSON of the response, checked against the schema. */
@@ -144,12 +147,12 @@ export class KeyClient {
   }
 
   /**
-   * From now on, leaves a silent node soon enough to keep a lease. The limit doubles whenever an attempt has used
-   * most of it, so a slow link or cluster is still served. Only for clients whose requests may all be repeated.
+   * From now on, a request that takes long is also sent to the other nodes, soon enough to keep a lease. The first one
+   * stays open, because its node may be slow and not frozen. This applies only to requests that may be repeated.
    * @param ttl the lease's time to live, in seconds
    */
   failOverInTime(ttl = ASSUMED_TTL_S): void {
-    this.#failoverMs = Math.max(MIN_FAILOVER_MS, ttl * 1000 * FAILOVER_SHARE);
+    this.#failoverMs = Math.min(Math.max(MIN_FAILOVER_MS, ttl * 1000 * FAILOVER_SHARE), RESPONSE_TIMEOUT_MS);
   }
 
   /** Moves the node that responded last to the end of the list, so that the others are asked first. */
@@ -158,35 +161,54 @@ export class KeyClient {
     if (first !== undefined) this.#nodes.push(first);
   }
 
-  async #ask<T>(
-    asked: KeyRequest,
-    read: (response: IncomingMessage, node: NodeAddress) => Promise<T>,
-    { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: RetryOptions = {},
-  ): Promise<T> {
+  /**
+   * Asks the nodes in turn, and after `#failoverMs` starts to ask them a second time, beginning one node later.
+   * @param skipped the number of nodes to leave out, because other requests may be waiting for them
+   */
+  async #ask<T>(asked: KeyRequest, read: Reader<T>, retry: RetryOptions = {}, skipped = 0): Promise<T> {
+    const failoverMs = this.#failoverMs;
+    if (failoverMs === undefined || !isIdempotent(asked) || skipped + 1 >= this.#nodes.length)
+      return this.#askInTurn(asked, read, retry, skipped);
+    const outer = retry.signal;
+    const ended = new AbortController();
+    const { signal } = ended;
+    const end = () => ended.abort();
+    outer?.addEventListener("abort", end);
+    if (outer?.aborted === true) end();
+    const first = this.#askInTurn(asked, read, { ...retry, signal }, skipped);
+    const second = sleep(failoverMs, undefined, { signal }).then(() =>
+      this.#ask(asked, read, { ...retry, isQuiet: true, signal }, skipped + 1),
+    );
+    try {
+      return await Promise.race([first, second.catch(() => first)]);
+    } finally {
+      outer?.removeEventListener("abort", end);
+      end();
+    }
+  }
+
+  async #askInTurn<T>(asked: KeyRequest, read: Reader<T>, retry: RetryOptions, skipped: number): Promise<T> {
+    const { isQuiet = false, isStubborn = false, signal, within = this.#timeout } = retry;
     const deadline = performance.now() + within;
     const enough = isIdempotent(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
-    let limit = this.#nodes.length > 1 ? this.#failoverMs : RESPONSE_TIMEOUT_MS;
     for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
-      const isImpatient = limit < RESPONSE_TIMEOUT_MS;
       const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];
-      for (const node of [...this.#nodes]) {
+      for (const node of this.#nodes.slice(skipped)) {
+        signal?.throwIfAborted();
         const left = deadline - performance.now();
         if (left <= 0 || (left < enough && (error !== undefined || failures.length > 0))) break;
         // A node that hangs leaves time for another one.
-        const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, limit, Math.max(left / 2, Math.min(left, enough)));
-        const tried = await attempt(node, asked, timeoutMs, left, (response) => read(response, node));
+        const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
+        const tried = await attempt(node, asked, timeoutMs, left, read, signal);
         if (tried.kind === "done") {
           this.#prefer(node);
           return tried.response;
         }
         if (tried.next === "nobody") throw tried.error;
         failures.push(tried);
-        const spent = left - (deadline - performance.now());
-        if (spent > limit / 2) limit *= 2;
       }
-      const mayBeSlow = isImpatient && failures.some(({ isSilent }) => isSilent);
-      const isHopeless = !isStubborn && !mayBeSlow && failures.every(({ next }) => next === "another");
+      const isHopeless = !isStubborn && failures.every(({ next }) => next === "another");
       // There may have been no time for another round.
       if (error === undefined || failures.length > 0) error = errorOf(failures.map((failure) => failure.error));
       if (isHopeless || signal?.aborted === true || performance.now() + pause + enough >= deadline) throw error;
@@ -224,7 +246,7 @@ function closeIfFrozen(response: IncomingMessage, node: NodeAddress): void {
     const before = seen;
     seen = socket.bytesRead;
     if (seen > before) return;
-    const tried = await attempt(node, { method: "GET", path: "/livez" }, PROBE_MS, PROBE_MS, wholeBody);
+    const tried = await attempt(node, { method: "GET", path: "/livez" }, PROBE_MS, PROBE_MS, readAll);
     if (tried.kind === "failed" && tried.isSilent && socket.bytesRead === before) response.destroy();
   }, PROBE_MS);
   response.once("close", () => clearInterval(timer));
@@ -254,13 +276,15 @@ async function attempt<T>(
   asked: KeyRequest,
   timeoutMs: number,
   leftMs: number,
-  read: (response: IncomingMessage) => Promise<T>,
+  read: Reader<T>,
+  signal?: AbortSignal,
 ): Promise<Attempt<T>> {
   const { body = "", headers } = asked;
   const isRepeatable = isIdempotent(asked);
   const name = formatAddress(node.host, node.port);
   let isSent = false;
   let isSilent = false;
+  let abort: () => void = () => undefined;
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const own = {
@@ -288,11 +312,13 @@ async function attempt<T>(
         silence = Math.min(leftMs, timeoutMs + uploadTimeOf(own["content-length"]));
         request.socket?.setTimeout(Math.ceil(silence));
       });
+      abort = () => request.destroy(new Error("the response is no longer needed"));
+      signal?.addEventListener("abort", abort);
       request.once("error", reject);
       request.end(body);
     });
     if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
-      return { kind: "done", response: await read(response) };
+      return { kind: "done", response: await read(response, node) };
     }
     return { kind: "failed", ...(await errorIn(response, name, isRepeatable)) };
   } catch (error) {
@@ -302,6 +328,9 @@ async function attempt<T>(
     if (!isSent || isRepeatable) return { kind: "failed", error: new UsageError(reason, "no answer"), next, isSilent };
     const message = `${reason}. It may or may not have taken effect: read the key before trying again`;
     return { kind: "failed", error: new UsageError(message, "outcome unknown"), next: "nobody" };
+  } finally {
+    // A stream outlives its request's signal.
+    signal?.removeEventListener("abort", abort);
   }
 }
 
@@ -320,6 +349,8 @@ async function errorIn(response: IncomingMessage, name: string, isRepeatable: bo
   const mayPass = statusCode === UNAVAILABLE || statusCode === OUTCOME_UNKNOWN;
   return { error, next: mayPass && (definite || isRepeatable) ? "later" : "nobody" } as const;
 }
+
+const readAll: Reader<Buffer> = (response) => wholeBody(response);
 
 async function wholeBody(response: IncomingMessage, max = Number.POSITIVE_INFINITY): Promise<Buffer> {
   const pieces: Buffer[] = [];

@@ -53,6 +53,7 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   const passOn = (signal: NodeJS.Signals) => {
     const isKey = process.stdin.isTTY && KEYS.includes(signal);
     isInterrupted ||= STOPS.includes(signal);
+    // Any of these signals may kill the program, and some of its processes can only be found while it is their parent.
     job.scan();
     if (!isKey) child.kill(signal);
   };

@@ -3,8 +3,8 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -12,7 +12,6 @@ import { nodesOf } from "../../../host/cli/admin/flags.js";
 import { certificateOf } from "../../../host/cli/certs/certs-directory.js";
 import { listProcesses } from "../../../host/cli/process/process-table.js";
 import { nodeAdvice } from "../../../host/client/admin-client.js";
-import { KeyClient } from "../../../host/client/key-client.js";
 import { startServer } from "../../../host/server/start-server.js";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
@@ -75,6 +74,7 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     ["a step", "SIGTERM", 143, `${step()}; echo done`],
     ["a step", "SIGHUP", 129, `${step()}; echo done`],
     ["a step without the environment", "SIGTERM", 143, `env -i ${step()}; echo done`],
+    ["a step without the environment", "SIGUSR2", 128 + constants.signals.SIGUSR2, `env -i ${step()}; echo done`],
     ["an orphan", "SIGTERM", 7, `trap 'exit 7' TERM; (${step()} &); sleep 60 & wait`],
   ] as const)("%s ends after %s, before the release", async (_, signal, status, script) => {
     const { ended, leases, lock, pid } = await hold(script);
@@ -104,6 +104,14 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     const cleanup = "process.once('SIGTERM', () => setTimeout(() => console.log('clean') ?? process.exit(), 500))";
     const program = `${cleanup}; console.log('step ' + process.pid); setInterval(() => {}, 1000)`;
     const { lock } = await hold(`'${process.execPath}' -e "${program}"; echo done`, 600);
+    process.kill(-Number(lock.pid), "SIGTERM");
+    expect(await text(lock.stdout)).toBe("clean\n");
+  });
+
+  longTest("a script that traps the signal gives its step all the time that it needs", async () => {
+    const cleanup = "process.once('SIGTERM', () => setTimeout(() => console.log('clean') ?? process.exit(), 4000))";
+    const program = `${cleanup}; console.log('step ' + process.pid); setInterval(() => {}, 1000)`;
+    const { lock } = await hold(`trap : TERM; '${process.execPath}' -e "${program}"`);
     process.kill(-Number(lock.pid), "SIGTERM");
     expect(await text(lock.stdout)).toBe("clean\n");
   });
@@ -204,23 +212,6 @@ describe("a command that runs for long leaves a frozen node", () => {
     freeze();
     await Promise.race([printed(command, "8 s\nlease"), command.ended]);
     expect(command.stdout).toContain("8 s\nlease");
-  });
-
-  test("and gives each further node twice as long, in case the link is slow", async () => {
-    const limits: number[] = [];
-    // Each node reports that it has used up its time.
-    const server = createHttpServer(({ headers }, response) => {
-      const limit = Number(headers["metalraft-timeout"]);
-      if (limits.push(limit) === 3) response.end();
-      else setTimeout(() => response.writeHead(503).end('{"error":"timeout","message":"too slow"}'), 0.7 * limit);
-    });
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void server.close());
-    const node = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-    const client = new KeyClient([node, { ...node }, { ...node }], 600);
-    client.failOverInTime(6);
-    await client.bytes({ method: "GET", path: "/v1/kv/a" });
-    expect(limits).toEqual([900, 1800, 3600]);
   });
 
   test("lease keep-alive --once", async () => {

@@ -1,12 +1,14 @@
 /** The retries of the commands for keys. */
 
-import { createServer } from "node:http";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { type AddressInfo, Socket } from "node:net";
-import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { text } from "node:stream/consumers";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { runAfter } from "../../../host/base/next-tick.js";
 import { KeyClient } from "../../../host/client/key-client.js";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
-import { ignorePauses } from "../../support/clocks.js";
+import { ignorePauses, until } from "../../support/clocks.js";
 import { complaintOf } from "../cli/complaint.js";
 
 beforeEach(ignorePauses);
@@ -55,4 +57,87 @@ test("a write is not tried again when there is no time for a response", async ()
   expect(complaint).toMatch(/\nmetalraft: no leader is known\n$/);
   expect(granted.length).toBeGreaterThan(1);
   expect(Math.min(...granted)).toBeGreaterThanOrEqual(100);
+});
+
+describe("a client that fails over in time", () => {
+  const READ = { method: "GET", path: "/" } as const;
+  const refusal = (error: string) => JSON.stringify({ error, message: error, definite: true });
+
+  /** Three nodes that leave each request to the test. */
+  async function threeNodes() {
+    const asked: { node: number; request: IncomingMessage; response: ServerResponse }[] = [];
+    const listen = async (node: number) => {
+      const server = createServer((request, response) => asked.push({ node, request, response }));
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      onTestFinished(() => void server.close().closeAllConnections());
+      return { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+    };
+    const client = new KeyClient(await Promise.all([0, 1, 2].map(listen)), 600);
+    client.failOverInTime(2);
+    const allClosed = () => until(() => asked.every(({ request }) => request.socket.destroyed));
+    return { allClosed, asked, client, nth: (index: number) => until(() => asked[index]) };
+  }
+
+  test.each([0, 1, 2])("takes the response of node %i, closes the other requests, and stays there", async (node) => {
+    const { allClosed, asked, client, nth } = await threeNodes();
+    const body = client.bytes(READ);
+    await nth(2);
+    // Each node has as much time as without the failover.
+    expect(asked.map(({ request }) => request.headers[TIMEOUT_HEADER])).toEqual(["9000", "9000", "9000"]);
+    (await nth(node)).response.end("late");
+    expect(String(await body)).toBe("late");
+    await allClosed();
+    const next = client.bytes(READ);
+    (await nth(3)).response.end();
+    await next;
+    expect(asked.map((each) => each.node).slice(0, 4)).toEqual([0, 1, 2, node]);
+  });
+
+  test("asks the others again while the first node is frozen", async () => {
+    const { asked, client, nth } = await threeNodes();
+    const body = client.bytes(READ);
+    for (const index of [1, 2]) (await nth(index)).response.writeHead(503).end(refusal("no leader"));
+    (await nth(3)).response.end("elected");
+    expect([asked[0]?.request.socket.destroyed, String(await body)]).toEqual([false, "elected"]);
+  });
+
+  test("prefers the first node's response to the refusal of another", async () => {
+    const { client, nth } = await threeNodes();
+    const body = client.bytes(READ);
+    const { request, response } = await nth(1);
+    response.writeHead(404).end(refusal("not found"));
+    await until(() => request.socket.destroyed);
+    (await nth(0)).response.end("found");
+    expect(String(await body)).toBe("found");
+  });
+
+  test("keeps the stream that has won", async () => {
+    const { client, nth } = await threeNodes();
+    const opened = client.stream(READ, 60_000);
+    const [first, second] = [await nth(0), await nth(1)];
+    second.response.flushHeaders();
+    const stream = await opened;
+    await until(() => first.request.socket.destroyed);
+    second.response.end("event");
+    expect(await text(stream)).toBe("event");
+  });
+
+  test("sends a write only once", async () => {
+    const { asked, client, nth } = await threeNodes();
+    const done = client.bytes({ method: "DELETE", path: "/" });
+    const { response } = await nth(0);
+    setTimeout(() => response.end(), 1200);
+    await done;
+    expect(asked).toHaveLength(1);
+  });
+
+  test("closes all requests when its signal is aborted", async () => {
+    const { allClosed, client, nth } = await threeNodes();
+    const caller = new AbortController();
+    const body = client.bytes(READ, { signal: caller.signal });
+    await nth(1);
+    caller.abort();
+    await expect(body).rejects.toThrow("aborted");
+    await allClosed();
+  });
 });
