@@ -11,7 +11,7 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
-import { uploadTimeOf } from "../uploads.js";
+import { SMALL_BODY_BYTES, uploadTimeOf } from "../uploads.js";
 import { BUSY_SHARE, type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
 import { isTransient, isUnknownName } from "./errors.js";
 import { type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
@@ -25,8 +25,8 @@ const MAX_PAUSE_MS = 1000;
 const MISS_PAUSE_MS = 10;
 /** The least number of doublings of a member's time limit after a slow schema or `authorize`. */
 const SLOW_CHECK_DOUBLINGS = 2;
-/** The least ms for which a silent attempt keeps its connection. Under a short time limit, it may just be slow. */
-const MIN_YIELD_MS = 28_500;
+/** Under a shorter time limit than this, in ms, a silent attempt is likely to be slow, and keeps its connection. */
+const MIN_YIELD_TIMEOUT = 30_000;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 
 export interface AttemptRequest extends EndpointRequest {
@@ -68,8 +68,6 @@ export class Attempts {
   #lastMiss: string | undefined;
   #failures = 0;
   #timeouts = 0;
-  /** The number of heads and parts of responses that have arrived. */
-  #received = 0;
   /**
    * How the next attempt differs, after the last failure:
    * - "patient": a schema or `authorize` was slow, so a longer silence is expected.
@@ -198,15 +196,13 @@ export class Attempts {
    * just like a slow response. So the attempt is closed only if nothing has arrived when its calls are about to fail.
    * @returns a function that cancels this
    */
-  #yieldAtLast(request: AttemptRequest, begun: number, abort: () => void): (() => void) | undefined {
-    const { hasOwnFetch, quickestMs = GRACE_MS, runtime, urls } = this.endpoints;
-    const mayBlockRetries = hasOwnFetch && urls.length === 1 && request.onEvents === undefined;
-    const isRetryQuick = quickestMs < GRACE_MS && uploadTimeOf(request.body.length) === 0;
-    const delay = Math.max(MIN_YIELD_MS, request.timeout - GRACE_MS);
-    if (!mayBlockRetries || !isRetryQuick || delay > MAX_REQUEST_MS) return undefined;
-    const received = this.#received;
-    return runtime.after(Math.max(0, begun + delay - runtime.now()), () => {
-      if (this.#received === received) abort();
+  #yieldAtLast({ body, onEvents, timeout }: AttemptRequest, attempt: Attempt): (() => void) | undefined {
+    const { hasOwnFetch, quickestMs = GRACE_MS, responses, runtime, urls } = this.endpoints;
+    const mayBlockRetries = hasOwnFetch && urls.length === 1 && onEvents === undefined;
+    const isRetryQuick = quickestMs < GRACE_MS && body.length <= SMALL_BODY_BYTES;
+    if (!mayBlockRetries || !isRetryQuick || timeout < MIN_YIELD_TIMEOUT || timeout > MAX_REQUEST_MS) return undefined;
+    return runtime.after(timeout - GRACE_MS, () => {
+      if (attempt.state === "overdue" && this.endpoints.responses === responses) attempt.abort();
     });
   }
 
@@ -253,7 +249,6 @@ export class Attempts {
       if (isOpenStream || this.#hasOverdue(member)) return abort();
       cancel();
       attempt.state = isStarted(attempt) ? "stalled" : "overdue";
-      if (attempt.state === "overdue") cancelYield = this.#yieldAtLast(request, begun, abort);
       resolve(SILENT);
     };
     const onStart = () => {
@@ -270,7 +265,6 @@ export class Attempts {
     const onProgress = () => {
       cancel();
       attempt.lostAt = runtime.now() + MAX_REQUEST_MS;
-      this.#received++;
       if (isAwaited(attempt)) cancelTimer = runtime.after(maxSilence(), onSilence);
     };
     const onRetryAfter = (ms: number) => {
@@ -279,7 +273,7 @@ export class Attempts {
     const lostAt = begun + uploadTime + MAX_REQUEST_MS + this.#grace;
     const attempt: Attempt = { member, state: "sent", lostAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
-    let cancelYield: (() => void) | undefined;
+    const cancelYield = this.#yieldAtLast(request, attempt);
     const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);

@@ -106,7 +106,8 @@ export class CommandSender {
 
   /** Opens a session. Returns the failure if another attempt is needed. */
   async #openSession(): Promise<Failure | undefined> {
-    const { signal, timeout } = this;
+    const { signal } = this;
+    const timeout = [...this.#pending].reduce((longest, each) => Math.max(longest, each.timeout), 0);
     const onReply = (reply: Reply) => {
       if ("result" in reply) this.#session = reply.result as number;
       else if (isTransient(reply)) return;

@@ -86,6 +86,8 @@ export interface Endpoints {
   readonly mayResend: boolean;
   /** The shortest time so far from a request to the head of its response. */
   quickestMs?: number;
+  /** The number of responses whose head has arrived. */
+  responses: number;
 }
 
 /** The ms for which a member may be silent after it has started a call with this time limit. */
@@ -152,6 +154,7 @@ export async function sendRequest(
     const init = { method, headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
     const response = await fetch(urls[member] + path, init);
     endpoints.quickestMs = Math.min(runtime.now() - begun, endpoints.quickestMs ?? Number.POSITIVE_INFINITY);
+    endpoints.responses++;
     const reader = response.body?.getReader();
     // A wrapper of `fetch` may lose the signal: Node's `Request` follows it only until the request is collected.
     const cancel = () => void Promise.resolve(reader?.cancel?.()).catch(() => undefined);

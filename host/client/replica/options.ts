@@ -68,6 +68,7 @@ export function endpointsOf(
   return {
     urls: list.map((url) => resolveUrl(url).replace(/\/+$/, "")),
     current: 0,
+    responses: 0,
     fetch: credentials === undefined ? send : (url, init) => send(url, { ...init, credentials }),
     hasOwnFetch: options.fetch !== undefined,
     headers: async () => (typeof headers === "function" ? { ...fixed, ...checkHeaders(await headers()) } : fixed),

@@ -248,7 +248,7 @@ it.each([
 
 it.each([
   { fetch: "its own", bytes: 10, ms: 5950, timeout: 6000 },
-  { fetch: "its own", bytes: 10, ms: 19_900, timeout: 20_000 },
+  { fetch: "its own", bytes: 10, ms: 28_900, timeout: 29_000 },
   { fetch: "its own", bytes: 10, ms: 28_400, timeout: 30_000 },
   { fetch: "its own", bytes: 10, ms: 48_400, timeout: 50_000 },
   { fetch: "its own", bytes: 200_000, ms: 29_900, timeout: 30_000 },
@@ -271,6 +271,22 @@ it("with one URL, a request is not closed for a last retry on a link that has ne
     void setTimeout(() => request.init.signal.aborted || request.reply({ result: 7 }), 29_900);
   const result = outcomeOf(scriptedClient(answer, {}, ["http://a"]).client.queries.one());
   await pass(30_000);
+  expect(await result).toBe(7);
+});
+
+it.each([
+  { slow: "sessions", ms: 32_000, timeout: 70_000, queries: [0] },
+  { slow: "commands", ms: 29_000, timeout: 30_000, queries: [0, 9000] },
+])("with one URL, slow $slow are awaited after queries at $queries ms", async ({ ms, queries, slow, timeout }) => {
+  const answer = (request: ScriptedRequest) => {
+    const reply = () => request.reply({ result: request.url.endsWith("commands") ? [{ result: 7 }] : 1 });
+    setTimeout(() => request.init.signal.aborted || reply(), request.url.endsWith(slow) ? ms : 0);
+  };
+  const { client } = scriptedClient(answer, {}, ["http://a"]);
+  for (const at of queries) setTimeout(() => void client.queries.one(), at);
+  await pass(100);
+  const result = outcomeOf(client.commands.add(undefined, { timeout }));
+  await pass(timeout);
   expect(await result).toBe(7);
 });
 
