@@ -32,7 +32,7 @@ const FAILOVER_SHARE = 1 / 6;
 const MIN_FAILOVER_MS = 500;
 /** The time to live that is assumed if there is no lease, or if it is not known yet, in seconds. */
 const ASSUMED_TTL_S = 6;
-/** The ms after which the node of a quiet stream is probed, and for which it may then be silent. */
+/** The ms after which the node of a quiet stream is probed, and for which it may then be silent on a fast link. */
 const PROBE_MS = 3000;
 /** The fraction of the time limit within which the node is told to respond. */
 const RESPONSE_SHARE = 0.9;
@@ -80,7 +80,8 @@ type Attempt<T> =
       readonly isSilent?: boolean;
     };
 
-type Reader<T> = (response: IncomingMessage, node: NodeAddress) => Promise<T>;
+/** Reads a response whose head has taken `ms` to arrive. */
+type Reader<T> = (response: IncomingMessage, node: NodeAddress, ms: number) => Promise<T>;
 
 export class KeyClient {
   readonly #nodes: NodeAddress[];
@@ -125,9 +126,9 @@ export class KeyClient {
    * sooner if its node is frozen and there are others.
    */
   stream(asked: KeyRequest, silence: number, retry?: RetryOptions): Promise<IncomingMessage> {
-    const begin = async (response: IncomingMessage, node: NodeAddress) => {
+    const begin: Reader<IncomingMessage> = async (response, node, ms) => {
       response.socket.setTimeout(silence);
-      if (this.#nodes.length > 1) closeIfFrozen(response, node);
+      if (this.#nodes.length > 1) closeIfFrozen(response, node, PROBE_MS + 2 * ms);
       return response;
     };
     return this.#ask(asked, begin, retry);
@@ -238,18 +239,22 @@ export class KeyClient {
   }
 }
 
-/** Probes the node of a stream that is quiet, and closes the stream if the node is silent. Heartbeats are too rare. */
-function closeIfFrozen(response: IncomingMessage, node: NodeAddress): void {
+/** Closes a quiet stream if its node ignores a probe for `limit` ms. The stream's own heartbeats are too rare. */
+function closeIfFrozen(response: IncomingMessage, node: NodeAddress, limit: number): void {
   const { socket } = response;
+  const closed = new AbortController();
   let seen = socket.bytesRead;
   const timer = setInterval(async () => {
     const before = seen;
     seen = socket.bytesRead;
     if (seen > before) return;
-    const tried = await attempt(node, { method: "GET", path: "/livez" }, PROBE_MS, PROBE_MS, readAll);
+    const tried = await attempt(node, { method: "GET", path: "/livez" }, limit, limit, readAll, closed.signal);
     if (tried.kind === "failed" && tried.isSilent && socket.bytesRead === before) response.destroy();
   }, PROBE_MS);
-  response.once("close", () => clearInterval(timer));
+  response.once("close", () => {
+    clearInterval(timer);
+    closed.abort();
+  });
 }
 
 /** Chooses the error to report after all attempts. One node's error response outranks the silence of others. */
@@ -282,6 +287,7 @@ async function attempt<T>(
   const { body = "", headers } = asked;
   const isRepeatable = isIdempotent(asked);
   const name = formatAddress(node.host, node.port);
+  const begun = performance.now();
   let isSent = false;
   let isSilent = false;
   let abort: () => void = () => undefined;
@@ -318,7 +324,7 @@ async function attempt<T>(
       request.end(body);
     });
     if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
-      return { kind: "done", response: await read(response, node) };
+      return { kind: "done", response: await read(response, node, performance.now() - begun) };
     }
     return { kind: "failed", ...(await errorIn(response, name, isRepeatable)) };
   } catch (error) {

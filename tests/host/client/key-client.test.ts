@@ -9,6 +9,7 @@ import { runAfter } from "../../../host/base/next-tick.js";
 import { KeyClient } from "../../../host/client/key-client.js";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
 import { ignorePauses, until } from "../../support/clocks.js";
+import { longTest } from "../../support/extent.js";
 import { complaintOf } from "../cli/complaint.js";
 
 beforeEach(ignorePauses);
@@ -120,6 +121,20 @@ describe("a client that fails over in time", () => {
     await until(() => first.request.socket.destroyed);
     second.response.end("event");
     expect(await text(stream)).toBe("event");
+  });
+
+  longTest("gives a probe more time on a slow link, and ends it with its stream", async () => {
+    const { allClosed, asked, client, nth } = await threeNodes();
+    const opened = client.stream(READ, 600_000);
+    await nth(2);
+    (await nth(0)).response.flushHeaders();
+    const stream = await opened;
+    // The next probe follows after 3 s, which would be the limit of the first on a fast link.
+    await nth(4);
+    expect(Number(asked[3]?.request.headers[TIMEOUT_HEADER])).toBeGreaterThan(4000);
+    expect([asked[3]?.request.url, stream.destroyed]).toEqual(["/livez", false]);
+    stream.on("error", () => undefined).destroy();
+    await allClosed();
   });
 
   test("sends a write only once", async () => {
