@@ -70,7 +70,7 @@ export function certsCommand(): Command {
     )
     .option(
       "--days <n>",
-      "how long they are valid; if the line names nodes or clients, the others keep their own period",
+      "how long they are valid; with --node, --nodes or --client, other certificates keep their period",
       wholeNumber(1, MAX_DAYS),
       DEFAULT_DAYS,
     )
