@@ -80,6 +80,11 @@ export class Submitter implements SessionClient {
   #cursor = 1;
   /** Commands that the cluster's version of the machine does not have yet. */
   readonly #parked = new Set<Pending>();
+  /**
+   * The numbers of expired commands that a late request may still bring to this term's leader. The commands after one
+   * wait until it is below `#head`. Their entries then tell the session to refuse it, so it cannot run after them.
+   */
+  readonly #stragglers = new Set<number>();
   #term = 0;
   /** The value by which this replica recognizes its entry that opens a session. */
   #nonce: string | undefined;
@@ -241,6 +246,7 @@ export class Submitter implements SessionClient {
 
   #rewind(): void {
     this.#cursor = this.#head;
+    this.#stragglers.clear();
     this.#isRegistering = false;
     this.#inFlight = undefined;
   }
@@ -289,6 +295,7 @@ export class Submitter implements SessionClient {
     const isInWindow = (sequence: number) => sequence < Math.min(this.#end, this.#head + SESSION_WINDOW);
     for (let sequence = Math.max(this.#cursor, this.#head); isInWindow(sequence); sequence++) {
       const pending = this.#slots[sequence - this.#base];
+      if (pending === undefined && this.#stragglers.has(sequence)) break;
       if (pending === undefined) continue;
       if (!pending.isSent && !this.#isSupported(pending)) continue;
       bytes += ENTRY_OVERHEAD + pending.entry.length;
@@ -352,6 +359,7 @@ export class Submitter implements SessionClient {
     const error = pending.isSent
       ? new OutcomeUnknownError(`${reason}: ${command} may or may not take effect${outage}`, options)
       : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}${outage}`, options);
+    if (pending.isSent && pending.sequence >= this.#cursor) this.#stragglers.add(pending.sequence);
     this.#settle(pending, { error });
     this.wake();
   };
@@ -369,7 +377,8 @@ export class Submitter implements SessionClient {
 
   #vacate({ sequence }: Pending): void {
     this.#slots[sequence - this.#base] = undefined;
-    while (this.#head < this.#end && this.#slots[this.#head - this.#base] === undefined) this.#head++;
+    while (this.#head < this.#end && this.#slots[this.#head - this.#base] === undefined)
+      this.#stragglers.delete(this.#head++);
     const dropped = this.#head - this.#base;
     if (dropped >= MIN_DROPPED_SLOTS && 2 * dropped >= this.#slots.length) {
       this.#slots = this.#slots.slice(dropped);
