@@ -117,8 +117,9 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     const examine = async (host: LedgerHost) => {
       const goal = () => `member ${host.id} serves no calls`;
       this.goals.add(goal);
-      while ((await this.callers.append(host)) !== "ok" || (await this.callers.read(host)) !== "ok")
-        await this.sleep(RETRY_MS);
+      const serves = async () => (await this.callers.append(host)) === "ok" && (await this.callers.read(host)) === "ok";
+      // A fault that was aimed before the end may still cost the cluster this member.
+      while (host.state === "member" && !(await serves())) await this.sleep(RETRY_MS);
       this.goals.delete(goal);
     };
     for (const host of this.members) this.spawn(examine(host));
