@@ -7,6 +7,14 @@ const FOUND_BY_TAGS = { tests: ["tests/host/replica/calls/live/tags.test.ts"] } 
 
 export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
+    name: "replica-overtakes-an-expired-command",
+    rule: "A command that has timed out does not run after a later one.",
+    file: "host/replica/calls/submitter.ts",
+    text: "this.#stragglers.add(pending.sequence);",
+    instead: "void pending;",
+    tests: ["tests/host/replica/calls/submitter.test.ts"],
+  },
+  {
     name: "replica-recovery-keeps-the-identity",
     rule: "A recovered replica has a new identity, so the old members cannot overwrite it.",
     file: "host/recovery/records.ts",
