@@ -120,8 +120,8 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   if (random.oneIn(5)) source.stayDown(REQUEST_MS);
   // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
   const reorders = random.oneIn(2);
-  // A source whose migration has failed waits for the state of the members that wait for it.
-  const isStuck = () => source.told.at(-1)?.includes("migrate()");
+  // A source whose migration or replay has failed waits for the state of the members that wait for it.
+  const isStuck = () => /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
   const isUseless = () => (source.up ? source.up.unreadyReason?.includes("previous") : reorders || isStuck());
   // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
   const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
