@@ -80,11 +80,13 @@ export class Submitter implements SessionClient {
   #cursor = 1;
   /** Commands that the cluster's version of the machine does not have yet. */
   readonly #parked = new Set<Pending>();
+  /** The sequence number after the highest one that has been forwarded in this term. */
+  #forwardedEnd = 0;
   /**
-   * The numbers of expired commands that a late request may still bring to this term's leader. The commands after one
-   * wait until it is below `#head`. Their entries then tell the session to refuse it, so it cannot run after them.
+   * Expired commands that a late request may still deliver, by sequence number. The session refuses only those below
+   * `#head`. Until then, they keep their place in the batches, or they could run after a later command.
    */
-  readonly #stragglers = new Set<number>();
+  readonly #stragglers = new Map<number, Pending>();
   #term = 0;
   /** The value by which this replica recognizes its entry that opens a session. */
   #nonce: string | undefined;
@@ -246,6 +248,7 @@ export class Submitter implements SessionClient {
 
   #rewind(): void {
     this.#cursor = this.#head;
+    this.#forwardedEnd = 0;
     this.#stragglers.clear();
     this.#isRegistering = false;
     this.#inFlight = undefined;
@@ -274,6 +277,7 @@ export class Submitter implements SessionClient {
     }
     // Even a request that is refused may arrive a second time.
     for (const pending of commands ?? []) pending.isSent = true;
+    this.#forwardedEnd = Math.max(this.#forwardedEnd, (commands?.at(-1)?.sequence ?? 0) + 1);
     this.#inFlight = entries;
     void forwarding.send(leader, term, entries).then((count) => {
       if (this.#inFlight !== entries) return;
@@ -294,8 +298,7 @@ export class Submitter implements SessionClient {
     let bytes = REQUEST_OVERHEAD;
     const isInWindow = (sequence: number) => sequence < Math.min(this.#end, this.#head + SESSION_WINDOW);
     for (let sequence = Math.max(this.#cursor, this.#head); isInWindow(sequence); sequence++) {
-      const pending = this.#slots[sequence - this.#base];
-      if (pending === undefined && this.#stragglers.has(sequence)) break;
+      const pending = this.#slots[sequence - this.#base] ?? this.#stragglers.get(sequence);
       if (pending === undefined) continue;
       if (!pending.isSent && !this.#isSupported(pending)) continue;
       bytes += ENTRY_OVERHEAD + pending.entry.length;
@@ -359,7 +362,8 @@ export class Submitter implements SessionClient {
     const error = pending.isSent
       ? new OutcomeUnknownError(`${reason}: ${command} may or may not take effect${outage}`, options)
       : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}${outage}`, options);
-    if (pending.isSent && pending.sequence >= this.#cursor) this.#stragglers.add(pending.sequence);
+    const { isSent, sequence } = pending;
+    if (isSent && sequence >= this.#cursor && sequence < this.#forwardedEnd) this.#stragglers.set(sequence, pending);
     this.#settle(pending, { error });
     this.wake();
   };

@@ -10,7 +10,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-overtakes-an-expired-command",
     rule: "A command that has timed out does not run after a later one.",
     file: "host/replica/calls/submitter.ts",
-    text: "this.#stragglers.add(pending.sequence);",
+    text: "this.#stragglers.set(sequence, pending);",
     instead: "void pending;",
     tests: ["tests/host/replica/calls/submitter.test.ts"],
   },

@@ -20,7 +20,7 @@ function follower() {
   const status = { id: 1, leader: 2, running: true, term: 0 };
   const submitter = new Submitter({
     node: { status, requests: { fragmentBytes: 1000 } },
-    forwarding: { send },
+    forwarding: { send, held: new Promise(() => undefined) },
     versions: {
       version: 1,
       clusterVersion: NEWEST_CLUSTER_VERSION,
@@ -51,40 +51,45 @@ it("sends the later commands if one is withdrawn before the response to its batc
   expect(sent()).toEqual(["new", "old"]);
 });
 
-describe("after a command has expired while its batch was in flight, a later command", () => {
-  async function expireSecond() {
+describe("a command that expires while its batch is in flight", () => {
+  async function twoInFlight() {
     const member = follower();
     for (const name of ["a", "b"]) member.submit(name);
     await settle();
     member.submit("c");
-    member.calls[1]?.expire("its time is up");
-    return member;
+    return { ...member, expire: (index: number) => member.calls[index]?.expire("its time is up") };
   }
 
-  it.each(["completes", "expires"])("waits until the first %s, if the batch may arrive late", async (end) => {
-    const { batches, calls, sent, submitter } = await expireSecond();
+  it.each([
+    ["keeps its place if the batch may arrive late", 0, "a,b,c"],
+    ["keeps its place if a duplicate of the batch may arrive late", 1, "b,c"],
+    ["is not sent again if the leader has taken it", 2, "c"],
+  ])("%s", async (_, count, next) => {
+    const { batches, expire, sent } = await twoInFlight();
+    expire(1);
+    batches[0]?.respond(count);
+    await settle();
+    expect(sent()).toEqual(["a,b", next]);
+  });
+
+  it("is left out once the session refuses it", async () => {
+    const { batches, expire } = await twoInFlight();
+    expire(1);
+    expire(0);
     batches[0]?.respond(0);
     await settle();
-    batches[1]?.respond();
-    await settle();
-    expect(sent()).toEqual(["a,b", "a"]);
-    if (end === "completes") submitter.completed(1, { result: undefined });
-    else calls[0]?.expire("its time is up");
-    await settle();
-    // From this entry on, the session refuses the expired command.
-    expect(batches[2]).toMatchObject({ names: ["c"], lowest: 3 });
+    expect(batches[1]).toMatchObject({ names: ["c"], lowest: 3 });
   });
 
-  it("does not wait if the leader has taken the batch", async () => {
-    const { batches, sent } = await expireSecond();
-    batches[0]?.respond();
+  it.each(["before", "after"])("is left out in a new term, if it expires %s its start", async (when) => {
+    const { expire, sent, status, submitter } = await twoInFlight();
+    if (when === "before") expire(1);
+    // A leader that holds its entries back begins the term without a batch.
+    Object.assign(status, { term: 1, leader: 1 });
+    submitter.wake();
     await settle();
-    expect(sent()).toEqual(["a,b", "c"]);
-  });
-
-  it("does not wait in a new term, in which the batch is refused", async () => {
-    const { sent, status, submitter } = await expireSecond();
-    status.term++;
+    if (when === "after") expire(1);
+    status.leader = 2;
     submitter.wake();
     await settle();
     expect(sent()).toEqual(["a,b", "a,c"]);
