@@ -180,18 +180,21 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   }
 
   /** Returns a function that tells whether nothing has kept a starting member from some peer since this call. */
-  #watchReach(): () => boolean {
+  #watchReach({ listed }: LedgerHost): () => boolean {
     const { counts } = this.faults;
     const obstacles = () => counts.drop + counts.delay + counts.slow + counts.pause + counts.partition;
     const [before, since, wasWhole] = [obstacles(), this.milliseconds, this.network.isWhole];
     const replicas = this.members.map(({ up }) => up);
     const hasRun = ({ resumesAt, up }: LedgerHost) => up !== undefined && replicas.includes(up) && resumesAt <= since;
-    return () => wasWhole && this.network.isWhole && obstacles() === before && this.members.some(hasRun);
+    // Without its data, a founder knows only the peers in its settings.
+    const isKnown = (peer: LedgerHost) => listed?.some(({ id }) => id === peer.id) ?? true;
+    const hasPeer = () => this.members.filter(isKnown).some(hasRun);
+    return () => wasWhole && this.network.isWhole && obstacles() === before && hasPeer();
   }
 
   #programOf(process: MemberProcess): Program {
     const host = this.hosts[process.id - 1] as LedgerHost;
-    const hasReachedPeer = this.#watchReach();
+    const hasReachedPeer = this.#watchReach(host);
     const started: Program["started"] = (replica, runtime) => {
       host.isUnaware = host.isEmptied && !hasReachedPeer();
       host.hasJoined = true;
