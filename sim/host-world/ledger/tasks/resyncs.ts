@@ -122,7 +122,9 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   const reorders = random.oneIn(2);
   // A source whose migration or replay has failed waits for the state of the members that wait for it.
   const isStuck = () => /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
-  const isUseless = () => (source.up ? source.up.unreadyReason?.includes("previous") : reorders || isStuck());
+  // So does one that has just joined, and has no state yet.
+  const cannotSend = () => /previous|can send its state/.test(source.up?.unreadyReason ?? "");
+  const isUseless = () => (source.up ? cannotSend() : reorders || isStuck());
   // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
   const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
   const isDone = () => completedSource(world.members) !== undefined && !world.members.some(isUnheard);
