@@ -8,7 +8,7 @@ const MAX_MS = 0x7fffffff;
 const MAX_ID = 0xffffffff;
 
 export function isBytes(value: unknown): value is Uint8Array {
-  // The second check is for values from another realm, such as a vm or a test runner.
+  // biome-ignore lint/plugin: the second check is for values from another realm, such as a vm or a test runner.
   return value instanceof Uint8Array || Object.prototype.toString.call(value) === "[object Uint8Array]";
 }
 

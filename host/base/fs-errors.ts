@@ -1,5 +1,7 @@
 /** The texts of errors, and hints for the system's file errors. All messages about file errors come from here. */
 
+import { isError } from "./realms.js";
+
 /** The start of the hint for each of the system's error codes. */
 const HINTS: Readonly<Record<string, string>> = {
   ENOSPC: "Free space on this disk, then",
@@ -43,7 +45,7 @@ export function describeFileError(action: string, file: string, cause: unknown, 
 
 /** Like {@link describeFileError}, for an error of an unknown operation. Undefined if it is not about a file. */
 export function describeUncaughtFileError(error: unknown, next: string): string | undefined {
-  if (!(error instanceof Error && "syscall" in error) || codeOf(error) === undefined) return undefined;
+  if (!(isError(error) && "syscall" in error) || codeOf(error) === undefined) return undefined;
   const call = String(error.syscall);
   if ("path" in error) return describeFileError(ACTIONS[call] ?? call, String(error.path), error, next);
   return call === "write" ? describeFileError("write", "the output", error, next) : undefined;
@@ -51,13 +53,13 @@ export function describeUncaughtFileError(error: unknown, next: string): string 
 
 /** The system's code of an error, such as ENOENT. */
 export function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
+  return isError(error) && "code" in error && typeof error.code === "string" ? error.code : undefined;
 }
 
 /** Whether the error, or its cause, says that the process or the system has no free file descriptor. */
 export function lacksDescriptor(error: unknown): boolean {
   const code = codeOf(error);
-  return code === "EMFILE" || code === "ENFILE" || (error instanceof Error && lacksDescriptor(error.cause));
+  return code === "EMFILE" || code === "ENFILE" || (isError(error) && lacksDescriptor(error.cause));
 }
 
 /**

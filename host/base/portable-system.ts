@@ -7,6 +7,8 @@ export const createSha256: typeof system.createSha256 = () => sha256.create();
 
 export const allowManyListeners: typeof system.allowManyListeners = () => undefined;
 
+export const mainGlobals: typeof system.mainGlobals = () => globalThis;
+
 export const byteLength: typeof system.byteLength = (data) =>
   typeof data === "string" ? new TextEncoder().encode(data).length : data.length;
 

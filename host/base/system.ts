@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
+import { runInThisContext } from "node:vm";
 
 export interface Sha256 {
   update(bytes: Uint8Array): unknown;
@@ -16,7 +17,16 @@ export function createSha256(): Sha256 {
 
 /** Turns off Node's warning about more than ten listeners on this signal. */
 export function allowManyListeners(signal: AbortSignal): void {
-  setMaxListeners(0, signal);
+  try {
+    setMaxListeners(0, signal);
+  } catch {
+    // Under jsdom and happy-dom, the signal is not Node's, and has no such warning.
+  }
+}
+
+/** The globals that Node's own modules use. They differ from `globalThis` in a test runner's `node:vm` context. */
+export function mainGlobals(): typeof globalThis {
+  return runInThisContext("globalThis");
 }
 
 /** The length of bytes, or of a text in UTF-8. */

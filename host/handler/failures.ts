@@ -1,6 +1,7 @@
 /** The status and the body for each way in which a call fails. */
 
 import { reasonOf } from "../base/fs-errors.js";
+import { isError } from "../base/realms.js";
 import type { Failure } from "../client/replica/protocol.js";
 import { HttpError } from "../http/http-error.js";
 import { InputError } from "../machine/inputs.js";
@@ -21,7 +22,7 @@ const DEFINITE = [
 ] as const;
 
 export function failureOf(error: unknown): Failure {
-  const message = error instanceof Error ? reasonOf(error) : "the handler threw a value that is no Error";
+  const message = isError(error) ? reasonOf(error) : "the handler threw a value that is no Error";
   const handlerFailure = (): Failure => ({ status: 409, error: "handler threw", message, thrown: fieldsOf(error) });
   if (isHandlerError(error)) return handlerFailure();
   if (error instanceof HttpError)
@@ -48,5 +49,5 @@ export function isCallerError(error: unknown): boolean {
 /** The fields of a handler's error, as a retry of its command would get them. */
 function fieldsOf(thrown: unknown): Record<string, unknown> {
   const { error } = decodeOutcome(encodeError(thrown)) as { error: unknown };
-  return error instanceof Error ? { ...error } : { value: error };
+  return isError(error) ? { ...error } : { value: error };
 }

@@ -2,6 +2,7 @@
 
 import { concat } from "../base/bytes.js";
 import { reasonOf } from "../base/fs-errors.js";
+import { isInstance } from "../base/realms.js";
 import { CBOR_TYPE, type Reply } from "../client/replica/protocol.js";
 import { FREE_RESPONSE_BYTES } from "../http/backpressure.js";
 import { badRequest } from "../http/http-error.js";
@@ -72,7 +73,7 @@ export function decodeInput(format: Format, bytes: Uint8Array): unknown {
     return input;
   } catch (error) {
     throw badRequest(
-      `the input cannot be read as ${format.name}: ${error instanceof RangeError ? "it is nested too deeply" : reasonOf(error)}`,
+      `the input cannot be read as ${format.name}: ${isInstance(error, RangeError) ? "it is nested too deeply" : reasonOf(error)}`,
     );
   }
 }

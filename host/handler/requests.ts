@@ -1,6 +1,6 @@
 /** Parses the parts of a call's request: its path, its parameters, its headers, and the lists in its body. */
 
-import { kindOf } from "../base/checks.js";
+import { isBytes, kindOf } from "../base/checks.js";
 import { TIMEOUT_HEADER } from "../client/headers.js";
 import {
   type Batch,
@@ -117,14 +117,14 @@ function isBatchCommand(item: unknown): item is BatchCommand {
   if (!Array.isArray(item)) return false;
   const [sequence, name, input, key] = item as unknown[];
   const isKey = key === null || (typeof key === "string" && checkIdempotencyKey(key) === undefined);
-  return isCount(sequence) && typeof name === "string" && input instanceof Uint8Array && isKey;
+  return isCount(sequence) && typeof name === "string" && isBytes(input) && isKey;
 }
 
 function isStreamQuery(item: unknown): item is StreamQuery {
   if (!Array.isArray(item)) return false;
   const [name, input, consistency, digest] = item as unknown[];
-  const isDigest = digest === undefined || digest instanceof Uint8Array;
-  return typeof name === "string" && input instanceof Uint8Array && isConsistency(consistency) && isDigest;
+  const isDigest = digest === undefined || isBytes(digest);
+  return typeof name === "string" && isBytes(input) && isConsistency(consistency) && isDigest;
 }
 
 function isList<Item>(value: unknown, max: number, isItem: (item: unknown) => item is Item): value is Item[] {

@@ -1,6 +1,7 @@
 /** The requests and responses of `node:http` in the form that handlers use. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { isBytes } from "../base/checks.js";
 import { TIME_SLICER } from "../base/time-slicer.js";
 import { type ClientResources, Outbox } from "./backpressure.js";
 import { badRequest, bodyConsumed, cutShort, type HttpError } from "./http-error.js";
@@ -54,7 +55,7 @@ function hasBody({ headers, httpVersionMajor }: IncomingMessage): boolean {
 function parsedBody({ body, headers }: IncomingMessage & { readonly body?: unknown }): BodyReader {
   let isRead = false;
   const bytesOf = () => {
-    if (body instanceof Uint8Array) return body;
+    if (isBytes(body)) return body;
     const isJson = body !== undefined && /[/+]json\b/i.test(headers["content-type"] ?? "");
     if (!isJson && typeof body !== "string") throw bodyConsumed();
     try {

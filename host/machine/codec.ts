@@ -1,6 +1,7 @@
 /** The codec of inputs and results: CBOR (RFC 8949), with tags for the plain data that has no type of its own there. */
 
 import * as cbor from "#included/cborg";
+import { isBytes } from "../base/checks.js";
 import { dateOf, decodeDirectly, dictionaryOf, UNSUPPORTED } from "./cbor/decoder.js";
 import { encodeDirectly } from "./cbor/encoder.js";
 import { LONE_SURROGATE, Tag } from "./cbor/format.js";
@@ -106,7 +107,7 @@ export function copyData(value: unknown, subject: string, root: string): unknown
 }
 
 function magnitudeOf(bytes: unknown): bigint {
-  if (bytes instanceof Uint8Array && bytes.length <= MAX_UNTRUSTED_BIGINT_BYTES)
+  if (isBytes(bytes) && bytes.length <= MAX_UNTRUSTED_BIGINT_BYTES)
     return BigInt(bytes.reduce((hex, byte) => hex + byte.toString(16).padStart(2, "0"), "0x0"));
   throw new Error(`a bigint has at most ${MAX_UNTRUSTED_BIGINT_BYTES} bytes`);
 }

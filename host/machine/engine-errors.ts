@@ -1,5 +1,6 @@
 /** Tells the errors that an engine raises from those that code throws on purpose, by their messages. In doubt, an error is deliberate. */
 
+import { isInstance } from "../base/realms.js";
 import { isOfClosedConnection } from "./store-errors.js";
 
 const MESSAGES: Readonly<Record<string, RegExp>> = {
@@ -44,7 +45,7 @@ function isBadSql(error: unknown): boolean {
 export function hasEngineMessage(error: unknown): boolean {
   try {
     const { cause, code, constructor: kind, message } = error as Error & { readonly code?: unknown };
-    if (cause instanceof WebAssembly.RuntimeError || code === "ERR_INVALID_ARG_TYPE") return true;
+    if (isInstance(cause, WebAssembly.RuntimeError) || code === "ERR_INVALID_ARG_TYPE") return true;
     // An ORM wraps the driver's error.
     if ([error, cause].some((each) => isBadSql(each) || isOfClosedConnection(each))) return true;
     return MESSAGES[kind.name]?.test(message) === true;

@@ -2,6 +2,7 @@
 
 import { kindOf } from "../base/checks.js";
 import { codeOf, reasonOf } from "../base/fs-errors.js";
+import { isError } from "../base/realms.js";
 import { hasEngineMessage } from "./engine-errors.js";
 import { handlerOf, isPromise, type Machine, type MaybePromise } from "./machine.js";
 import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
@@ -109,8 +110,8 @@ function validate(
 function refusalIn(error: unknown): string | undefined {
   try {
     // An ORM wraps the driver's error.
-    if (isOwnFailure(error) || (error instanceof Error && isOwnFailure(error.cause))) return undefined;
-    return error instanceof Error ? reasonOf(error) : kindOf(error);
+    if (isOwnFailure(error) || (isError(error) && isOwnFailure(error.cause))) return undefined;
+    return isError(error) ? reasonOf(error) : kindOf(error);
   } catch {
     return undefined;
   }
@@ -118,7 +119,7 @@ function refusalIn(error: unknown): string | undefined {
 
 function isOwnFailure(error: unknown): boolean {
   const code = codeOf(error);
-  return code === undefined ? error instanceof Error && error.message === CLOSED_DATABASE : !BAD_ARGUMENT.test(code);
+  return code === undefined ? isError(error) && error.message === CLOSED_DATABASE : !BAD_ARGUMENT.test(code);
 }
 
 function subjectOf(name: string | undefined): string {

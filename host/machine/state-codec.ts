@@ -141,10 +141,12 @@ function emptyOf(code: number): object {
 
 function fill(container: object, items: readonly unknown[]): void {
   if (Array.isArray(container)) container.push(...items);
+  // biome-ignore lint/plugin: this module has created the container.
   else if (container instanceof Set) for (const item of items) container.add(item);
   else {
     for (let at = 0; at < items.length; at += 2) {
       const [key, value] = [items[at], items[at + 1]];
+      // biome-ignore lint/plugin: this module has created the container.
       if (container instanceof Map) container.set(key, value);
       // An assignment to __proto__ would change the prototype.
       else

@@ -9,6 +9,8 @@
  *   it has the message that Node or SQLite gives its code                            a failure
  */
 
+import { isError } from "../base/realms.js";
+
 /** SQLite's primary result codes that are about the file or the process. `node:sqlite` reports numbers, other drivers report names. */
 const SQLITE_FAILURES: Readonly<Record<number, string>> = {
   5: "BUSY",
@@ -121,8 +123,6 @@ function failureByCode(error: CodedError): string | undefined {
 }
 
 function hasOrigin(error: unknown, isReal: (error: CodedError) => boolean): boolean {
-  const isError = (value: object) =>
-    Object.prototype.toString.call(value) === "[object Error]" || value instanceof Error;
   return attempt(error, (value) => origins.get(value) !== "caller" && isError(value) && isReal(value)) === true;
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { kindOf } from "../base/checks.js";
+import { isError } from "../base/realms.js";
 import { handlerOf, isPromise, type Machine } from "./machine.js";
 
 export type CallTags = readonly string[] | "everything";
@@ -38,7 +39,7 @@ export function tagsOf(machine: Machine, call: TaggedCall, onError?: (error: unk
 
 /** Whether a failed command was undone. One whose result is not plain data fails after it has taken effect. */
 function isUndone({ isAtomic }: Machine, error: unknown): boolean {
-  return isAtomic === true && !(error instanceof Error && error.name === "DataError");
+  return isAtomic === true && !(isError(error) && error.name === "DataError");
 }
 
 function checkTags(tags: unknown): string[] {

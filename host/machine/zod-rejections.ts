@@ -140,6 +140,7 @@ function runInScope(call: Call, payload: object = NO_SCOPE): unknown {
   const [outer, scope] = [currentScope, {}];
   try {
     const result = runHandled(call, scope);
+    // biome-ignore lint/plugin: Zod itself tells a promise in this way.
     if (!(result instanceof Promise)) return result;
     const isDropped = () => failedScopes.has(outer) || failedScopes.has(payload);
     return runHandled(() => result.catch((error) => (isDropped() ? new Promise(() => {}) : Promise.reject(error))));
@@ -155,6 +156,7 @@ function runHandled(call: Call, scope = NO_SCOPE): unknown {
   currentScope = scope;
   try {
     const result = call();
+    // biome-ignore lint/plugin: Zod itself tells a promise in this way.
     if (result instanceof Promise) {
       result.catch(() => undefined);
       if (trial) trial.hasPromise = true;

@@ -5,6 +5,7 @@
 
 import { isBytes, notBytesError } from "../base/checks.js";
 import { describeError } from "../base/fs-errors.js";
+import { isInstance } from "../base/realms.js";
 import { yieldTick } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
@@ -695,7 +696,7 @@ export class Engine<Result> implements NodeContext {
    * into the core. The arena can no longer be trusted; the disk can.
    */
   #trapped(error: unknown): void {
-    const isAssertion = error instanceof WebAssembly.RuntimeError;
+    const isAssertion = isInstance(error, WebAssembly.RuntimeError);
     const what = isAssertion
       ? `node ${this.id} with core ${this.module.sha256} failed an assertion`
       : `node ${this.id} stopped: its transport, timers or observer threw an error`;

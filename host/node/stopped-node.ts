@@ -8,6 +8,7 @@
 
 import { expectNodeId } from "../base/checks.js";
 import { type DirectoryOption, directoryOf } from "../base/directory-option.js";
+import { codeOf } from "../base/fs-errors.js";
 import { Entry, EntryKind, EntryKindName, MemberRole } from "../core/abi.js";
 import {
   type ConfigurationInfo,
@@ -350,8 +351,7 @@ function lock(fs: FileSystem, directory: string): DirectoryLock {
     return fs.lock(directory);
   } catch (error) {
     const { cause } = error as Error;
-    if (!(cause instanceof Error && "code" in cause && (cause.code === "ENOENT" || cause.code === "ENOTDIR")))
-      throw error;
+    if (codeOf(cause) !== "ENOENT" && codeOf(cause) !== "ENOTDIR") throw error;
     throw new StorageError(
       `${directory} is not a directory. Give the directory of a stopped node that has run before.`,
       directory,

@@ -1,5 +1,6 @@
 /** The errors of calls that did not run. */
 
+import { isError } from "../base/realms.js";
 import { RaftError } from "../node/errors.js";
 
 /** The idempotency key belongs to another command or another input. This call had no effect. */
@@ -36,7 +37,7 @@ export class CommandSkippedError extends Error {
 
   /** Makes `instanceof` match a copy from another member or a stored outcome, which has only the name. */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    return value instanceof Error && value.name === "CommandSkippedError";
+    return isError(value) && value.name === "CommandSkippedError";
   }
 }
 
@@ -50,6 +51,6 @@ export class QuerySkippedError extends Error {
 
   /** Makes `instanceof` match a copy from another member or a stored outcome, which has only the name. */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    return value instanceof Error && value.name === "QuerySkippedError";
+    return isError(value) && value.name === "QuerySkippedError";
   }
 }

@@ -110,7 +110,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionResp
     head.u8(SNAPSHOT_VERSION);
     head.u64(this.#logTime);
     const inner = this.#inner.snapshot();
-    const innerPieces = inner instanceof Uint8Array ? [inner] : primed(inner);
+    const innerPieces = isBytes(inner) ? [inner] : primed(inner);
     return concatenated([head.finish()], this.#sessions.pieces(), this.#keys.pieces(), innerPieces);
   }
 

@@ -14,6 +14,7 @@
 import type { LookupAddress } from "node:dns";
 import { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
+import { codeOf } from "../base/fs-errors.js";
 import { candidatesOf, hostsAddresses, readSearch, type Search } from "./names-files.js";
 import { type SystemLookup, SystemResolver } from "./system-resolver.js";
 
@@ -188,7 +189,7 @@ async function askFamilies(resolver: Resolver, name: string): Promise<readonly L
     try {
       for (const address of await response) found.push({ address, family });
     } catch (error) {
-      problems.push(error instanceof Error && "code" in error ? String(error.code) : "EUNKNOWN");
+      problems.push(codeOf(error) ?? "EUNKNOWN");
     }
   });
   await Promise.race(families);

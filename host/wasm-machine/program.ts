@@ -1,5 +1,6 @@
 /** A `.wasm` machine on this process's engine. firmware/wasm/wasm_machine.c is the same on boards. */
 
+import { isInstance } from "../base/realms.js";
 import type { MachineFile } from "./file.js";
 import {
   At,
@@ -184,7 +185,7 @@ export class WasmProgram {
     try {
       run();
     } catch (error) {
-      if (!(error instanceof WebAssembly.RuntimeError)) throw error;
+      if (!isInstance(error, WebAssembly.RuntimeError)) throw error;
       const left = this.file.format === 1 ? 0 : memory.readInt32LE(At.CODE);
       return left > 0 ? { code: left, payload: NO_BYTES, trap: this.errorOf(left) } : failure(this.#unexplained(error));
     }

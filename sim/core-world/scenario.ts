@@ -1,6 +1,7 @@
 /** Scripted runs of the core: each step is one line of a test, and logs, messages and roles can be read as text. */
 
 import { expectWhole, kindOf } from "../../host/base/checks.js";
+import { isInstance } from "../../host/base/realms.js";
 import {
   EventKind,
   MemberRole,
@@ -468,7 +469,7 @@ export class Scenario {
       if (!this.#deliverOldest()) break;
     }
     const result: unknown = holds();
-    if (result instanceof Promise) warnOfArgument("deliverUntil does not await: give a synchronous function");
+    if (isInstance(result, Promise)) warnOfArgument("deliverUntil does not await: give a synchronous function");
     if (!result) throw new Error("everything is delivered, and the condition does not hold");
   }
 
@@ -476,7 +477,7 @@ export class Scenario {
   batch(id: number, inputs: () => void): void {
     this.world.autoFlush = false;
     try {
-      if ((inputs() as unknown) instanceof Promise) warnOfArgument("batch does not await: give a synchronous function");
+      if (isInstance(inputs(), Promise)) warnOfArgument("batch does not await: give a synchronous function");
     } finally {
       this.world.autoFlush = true;
     }

@@ -1,5 +1,6 @@
 /** One run of the host world, and its result. */
 
+import { isError } from "../../host/base/realms.js";
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { GroupWorld } from "./groups/group-world.js";
 import { formatHostFaults, type HostFault } from "./kernel/faults.js";
@@ -74,7 +75,7 @@ function isOver({ queue, steps }: World, planned: number, script: Script | undef
 /** Calls `run`, and checks that no promise was rejected without a handler, which would end a real process. */
 async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
   const onRejection = (error: unknown) => {
-    const what = error instanceof Error ? error.stack : String(error);
+    const what = isError(error) ? error.stack : String(error);
     world.violate("unhandled rejection", `${what}`);
   };
   process.on("unhandledRejection", onRejection);

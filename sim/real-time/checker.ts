@@ -7,6 +7,7 @@
 import { inspect } from "node:util";
 import { isBytes } from "../../host/base/checks.js";
 import { crc32c } from "../../host/base/crc32c.js";
+import { isInstance } from "../../host/base/realms.js";
 import { EventKind, Role } from "../../host/core/abi.js";
 import type { NodeStatus } from "../../host/node/raft-node.js";
 import type { AppliesInSteps, EntryPosition, RestoresInPieces, StateMachine } from "../../host/traits/machine.js";
@@ -200,7 +201,7 @@ export class RealTimeChecker {
 
   #returns(id: NodeId, index: number, result: unknown, isRestored: boolean): void {
     const seen = this.#seen.get(index);
-    if (seen === undefined || result instanceof Promise) return;
+    if (seen === undefined || isInstance(result, Promise)) return;
     const text = inspect(result, RESULT_FORMAT);
     seen.result ??= text;
     // Once a rule is broken, all later results may differ.

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { reasonOf } from "../../host/base/fs-errors.js";
+import { isUrl } from "../../host/base/realms.js";
 import { MANIFEST } from "../../host/machine/bundle/format.js";
 import { loadBundle } from "../../host/machine/bundle/load.js";
 import { expectMachine, type Machine } from "../../host/machine/machine.js";
@@ -19,10 +20,10 @@ export async function resolveBundleStep<Options extends { readonly upgradeFrom?:
   options: Options,
 ): Promise<[Machine, Options]> {
   const given = options?.upgradeFrom;
-  if (typeof given !== "string" && !(given instanceof URL)) return [machine, options];
+  if (typeof given !== "string" && !isUrl(given)) return [machine, options];
   expectMachine("the first argument of simulate", machine);
   const { name, version } = machine;
-  const directory = given instanceof URL ? fileURLToPath(given) : given;
+  const directory = isUrl(given) ? fileURLToPath(given) : given;
   const { bundle: _, ...previous } = await loadBundle(directory, { application: directory, name }).catch(
     (cause: unknown) => {
       const isBundle = existsSync(join(directory, MANIFEST));

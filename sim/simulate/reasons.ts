@@ -1,5 +1,6 @@
 /** Groups the refusals of a command by their reason. This runs for every refused call, so it avoids `inspect`. */
 
+import { isError } from "../../host/base/realms.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import type { Call } from "./calls.js";
 import { isObject } from "./checks/difference.js";
@@ -29,7 +30,7 @@ export function countReason(reasons: Record<string, number>, reason: string, cou
 }
 
 function textOf(value: unknown): string {
-  if (!isObject(value) || value instanceof Error) return String(value);
+  if (!isObject(value) || isError(value)) return String(value);
   const field = REASON_FIELDS.find((name) => Reflect.get(value, name));
   return field === undefined ? "an object without a reason" : `{ ${field}: ${textOf(Reflect.get(value, field))} }`;
 }

@@ -7,6 +7,7 @@
  * bracket is a single step.
  */
 
+import { isInstance } from "../../host/base/realms.js";
 import { InvariantViolation } from "../base/violation.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "./replay.js";
@@ -110,7 +111,7 @@ class Walk {
     try {
       if (!this.#replay.take(step)) this.#end = this.#side.trace.exact ? "the step does not apply" : "";
     } catch (error) {
-      if (!(error instanceof InvariantViolation || error instanceof WebAssembly.RuntimeError)) throw error;
+      if (!(error instanceof InvariantViolation || isInstance(error, WebAssembly.RuntimeError))) throw error;
       this.#end = error instanceof InvariantViolation ? `${error.rule}: ${error.detail}` : error.message;
     }
   }

@@ -23,6 +23,7 @@ describe("imports", () => {
   it("`metalraft --version` loads no command and no simulator", () => {
     expect([...loadedWith("host/cli/command.ts")].sort()).toEqual([
       "host/base/fs-errors.ts",
+      "host/base/realms.ts",
       "host/base/usage-error.ts",
       "host/cli/command.ts",
       "host/cli/commands.ts",

@@ -2,6 +2,7 @@
 
 import { expectFunction, expectObject, expectTime, isBytes, kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
+import { isUrl } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import { expectKnownFields } from "../../machine/machine.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
@@ -64,7 +65,7 @@ export interface DeployParts {
 }
 
 async function load(file: string | URL | Uint8Array): Promise<WasmProgram> {
-  if (typeof file === "string" || file instanceof URL) return (await loadMachine(file)).program;
+  if (typeof file === "string" || isUrl(file)) return (await loadMachine(file)).program;
   if (!isBytes(file)) throw new TypeError(`the file to deploy is ${kindOf(file)}: give its path or its bytes`);
   try {
     return wasmMachine(file).program;

@@ -4,6 +4,7 @@
 
 import { InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
+import { isInstance } from "../../base/realms.js";
 import { checkMember, type MemberSpec, parseClusterName } from "../../server/lifecycle/cluster-spec.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
@@ -141,7 +142,7 @@ function asFlag<Output>(check: () => Output): Output {
   try {
     return check();
   } catch (error) {
-    throw error instanceof RangeError ? new InvalidArgumentError(error.message) : error;
+    throw isInstance(error, RangeError) ? new InvalidArgumentError(error.message) : error;
   }
 }
 

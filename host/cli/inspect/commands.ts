@@ -2,6 +2,8 @@
 
 import { isUtf8 } from "node:buffer";
 import { inspect } from "node:util";
+import { isBytes } from "../../base/checks.js";
+import { isError } from "../../base/realms.js";
 import { escapeControls } from "../../base/text.js";
 import { decodeCommand } from "../../kv/command.js";
 import { unguarded } from "../../kv/guard.js";
@@ -70,7 +72,7 @@ function storeCommand(command: Uint8Array): Decoded {
 
 /** Replaces the bytes in a value with text wherever they are UTF-8, as most keys and values are. Omits secrets. */
 function withText(value: unknown): unknown {
-  if (value instanceof Uint8Array) return isUtf8(value) ? Buffer.from(value).toString() : value;
+  if (isBytes(value)) return isUtf8(value) ? Buffer.from(value).toString() : value;
   if (Array.isArray(value)) return value.map(withText);
   if (typeof value !== "object" || value === null) return value;
   const shown = Object.entries(value).filter(([name]) => !SECRETS.includes(name));
@@ -101,7 +103,7 @@ export function callText(command: ListedCommand): string {
   const by = caller === undefined ? "" : ` by ${brief(caller)}`;
   const call = `${escapeControls(command.name)}(${command.input === undefined ? "" : brief(command.input)})${by}`;
   if ("error" in command)
-    return `${call} throws ${brief(error instanceof Error ? Error.prototype.toString.call(error) : error)}`;
+    return `${call} throws ${brief(isError(error) ? Error.prototype.toString.call(error) : error)}`;
   if (command.skipped === true) return `${call} is skipped`;
   return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }

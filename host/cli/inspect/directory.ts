@@ -1,7 +1,9 @@
 /** `metalraft inspect DIR`: the record and commands of a stopped member, and a replica's state. */
 
 import { inspect } from "node:util";
+import { isBytes } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
+import { isError, isInstance } from "../../base/realms.js";
 import { escapeControls } from "../../base/text.js";
 import { checkBackupName } from "../../member/backup-file.js";
 import { DirectoryReader } from "../../member/directory/reader.js";
@@ -176,7 +178,7 @@ function toJson(this: Record<string, unknown>, key: string, value: unknown): unk
   // A Buffer has a toJSON of its own.
   const original = this[key];
   if (typeof value === "bigint") return `${value}`;
-  if (value instanceof Map || value instanceof Set) return [...value];
-  if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
-  return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
+  if (isInstance(value, Map) || isInstance(value, Set)) return [...value];
+  if (isBytes(original)) return Buffer.from(original).toString("base64");
+  return isError(value) ? { ...value, name: value.name, message: value.message } : value;
 }

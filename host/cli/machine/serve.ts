@@ -4,6 +4,7 @@ import { renameSync } from "node:fs";
 import { basename, extname, resolve, sep } from "node:path";
 import { Command, Option } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
+import { isError } from "../../base/realms.js";
 import { succeeds } from "../../base/runtime.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { search } from "../../boards/discovery.js";
@@ -119,7 +120,7 @@ async function serve(
       say(`member ${plan.id} serves ${urls.join(" and ")} until Ctrl-C`);
       if (project !== undefined) recordVersions(member, project).catch(finish);
       const end = await Promise.race([stop.requested, finished]);
-      if (end instanceof Error) throw end;
+      if (isError(end)) throw end;
       return { wasRemoved: end === "removed" };
     } finally {
       await served.stop();

@@ -2,6 +2,7 @@
 
 import * as fs from "node:fs";
 import { type Logger, pino } from "#included/pino";
+import { codeOf } from "../../base/fs-errors.js";
 import type { LOG_LEVELS } from "../flags/flags.js";
 import { LineSink, type WriteSome } from "./line-sink.js";
 
@@ -75,7 +76,7 @@ function writeRest(rest: Uint8Array): void {
     try {
       at += fs.writeSync(STANDARD_ERROR, rest, at);
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "EAGAIN")) return;
+      if (codeOf(error) !== "EAGAIN") return;
       Atomics.wait(sleeper, 0, 0, 10);
     }
   }

@@ -1,5 +1,6 @@
 /** A client's queries and live queries. They change nothing, so they are simply sent again to the next member. */
 
+import { isError } from "../../base/realms.js";
 import { StoppedError } from "../../node/errors.js";
 import { type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
 import { interruptible } from "../../replica/calls/live/interruptible.js";
@@ -63,7 +64,7 @@ export class QuerySender {
     this.#running.delete(end);
     release();
     const outcome = signal.reason as Error | Reply;
-    if (outcome instanceof Error) throw outcome;
+    if (isError(outcome)) throw outcome;
     if ("result" in outcome) return outcome.result;
     throw errorOf({ ...outcome, definite: true });
   }

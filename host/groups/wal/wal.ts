@@ -13,6 +13,7 @@
  */
 
 import { directoryOf } from "../../base/directory-option.js";
+import { isError } from "../../base/realms.js";
 import { shortList } from "../../base/short-list.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TORN_TAIL } from "../../member/notices.js";
@@ -451,7 +452,7 @@ export class GroupWal implements GroupOwner {
 
   #failed(cause: unknown): void {
     if (this.#failure !== undefined) return;
-    const error = withGroupHint(cause instanceof Error ? cause : new Error(String(cause)));
+    const error = withGroupHint(isError(cause) ? cause : new Error(String(cause)));
     this.#failure = error;
     this.#waiting.clear();
     for (const storage of this.#storages.values()) storage.fail(error);

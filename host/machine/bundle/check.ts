@@ -4,6 +4,7 @@ import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { codeOf, describeError } from "../../base/fs-errors.js";
+import { isInstance } from "../../base/realms.js";
 import type { Machine } from "../machine.js";
 import { BundleError, CODE } from "./format.js";
 import { loadBundle } from "./load.js";
@@ -90,7 +91,7 @@ function watchEnvironment(): void {
 /** The unset environment variables that may explain an error, as in a build stage without secrets. */
 function missingVariables(error: unknown): string[] {
   const text = describeError(error);
-  if (error instanceof ReferenceError || TYPO.test(`${codeOf(error)} ${text}`)) return [];
+  if (isInstance(error, ReferenceError) || TYPO.test(`${codeOf(error)} ${text}`)) return [];
   // Node and packages read many optional variables. esbuild starts each module with a comment that has its path.
   const modules = readFileSync(join(bundle, CODE), "utf8").split(/^\/\/ /m);
   const ownCode = modules.filter((code) => !/^.*node_modules\//.test(code));

@@ -1,5 +1,6 @@
 /** Reads what the encoder writes, without cborg's object for each token. A rare value, and any malformed byte, is left to cborg as a whole. */
 
+import { isBytes } from "../../base/checks.js";
 import {
   ARRAY,
   BYTES,
@@ -87,7 +88,7 @@ class Decoder {
     if (tag === Tag.SET && Array.isArray(content)) return new Set(content);
     if (tag === Tag.DICTIONARY && Array.isArray(content) && content.every(isField)) return dictionaryOf(content);
     const isBigint = tag === Tag.BIGINT || tag === Tag.NEGATIVE_BIGINT;
-    if (!isBigint || !(content instanceof Uint8Array) || content.length > MAX_BIGINT_BYTES) return UNSUPPORTED;
+    if (!isBigint || !isBytes(content) || content.length > MAX_BIGINT_BYTES) return UNSUPPORTED;
     const magnitude = content.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
     return tag === Tag.BIGINT ? magnitude : -1n - magnitude;
   }

@@ -3,6 +3,8 @@
  * realm, is not supported here, and the codec leaves it to cborg as a whole.
  */
 
+// biome-ignore-all lint/plugin: values of another realm are left to cborg.
+
 import {
   ARRAY,
   BYTES,

@@ -3,6 +3,7 @@
  * statement that writes only to the query's own temporary tables. Those tables and the query's pragmas end with the query.
  */
 
+import { isError } from "../../base/realms.js";
 import { sqliteFailureOf } from "../store-errors.js";
 import { type Executable, selectNumber, selectValue } from "./driver.js";
 import { SavedSettings } from "./pragmas.js";
@@ -38,7 +39,7 @@ export class QueryScope implements Scope {
     try {
       return this.#run(sql, call);
     } catch (error) {
-      if (error instanceof Error && sqliteFailureOf(error) === "READONLY") error.message += HINT;
+      if (isError(error) && sqliteFailureOf(error) === "READONLY") error.message += HINT;
       throw error;
     }
   }

@@ -4,6 +4,7 @@
  * the following configuration is committed.
  */
 
+import { isInstance } from "../../base/realms.js";
 import { StatusCode } from "../../core/abi.js";
 import {
   type ConfigurationInfo,
@@ -130,7 +131,7 @@ function encode(members: readonly MemberInfo[], flags: number): Uint8Array {
   try {
     return encodeConfiguration(members, flags);
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!isInstance(error, RangeError)) throw error;
     throw new BadConfigurationError(error.message);
   }
 }

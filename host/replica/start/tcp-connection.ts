@@ -1,6 +1,7 @@
 /** Connects a replica over TCP: its credentials, its own address, and the first contact with a cluster that it joins. */
 
 import { createServer } from "node:net";
+import { isError } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import { exposureNotice, isExposed } from "../../member/notices.js";
 import { MAX_REDIAL_MS } from "../../member/roster.js";
@@ -95,7 +96,7 @@ async function reachCluster(
     const greeting = await greet(parseAddress(address), { id, cluster, tls }).catch(
       (error: NodeJS.ErrnoException) => error,
     );
-    if (greeting instanceof Error) {
+    if (isError(greeting)) {
       // A name with several addresses fails with an AggregateError.
       const isOfSocket = greeting.syscall !== undefined || greeting.name === "AggregateError";
       const isPassing = isOfSocket && greeting.code !== "ECONNRESET";

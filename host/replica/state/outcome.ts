@@ -5,7 +5,9 @@
  * exception here would stop all members, at every start.
  */
 
+import { isError, isInstance } from "../../base/realms.js";
 import { SlabAllocator } from "../../base/slab.js";
+import { mainGlobals } from "../../base/system.js";
 import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
 import { OutcomeUnknownError } from "../../node/errors.js";
 import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js";
@@ -17,7 +19,7 @@ const THREW_ERROR = 2;
 const REJECTED = 3;
 const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
 type Rejection = keyof typeof REJECTIONS;
-const ENGINE_CLASSES = [TypeError, RangeError, SyntaxError, ReferenceError];
+const ENGINE_CLASSES = ["TypeError", "RangeError", "SyntaxError", "ReferenceError"] as const;
 const NOT_DATA = "an error that is not plain data";
 const NO_RESULT = encodeData([RETURNED]);
 
@@ -50,7 +52,7 @@ export function encodeResult(command: string, result: unknown): Uint8Array {
 /** Encodes a thrown value as an outcome. Of an Error, it keeps the name, the message and the plain fields. */
 export function encodeError(error: unknown): Uint8Array {
   try {
-    if (!(error instanceof Error)) return encodeData([THREW, isData(error) ? error : NOT_DATA]);
+    if (!hasClass(error, "Error")) return encodeData([THREW, isData(error) ? error : NOT_DATA]);
     const fields = Object.keys(error).flatMap((name) => attempt(() => dataField(name, Reflect.get(error, name))) ?? []);
     const name = attempt(() => String(error.name)) ?? "Error";
     const message = attempt(() => String(error.message)) ?? "";
@@ -58,6 +60,16 @@ export function encodeError(error: unknown): Uint8Array {
   } catch {
     return encodeData([THREW, NOT_DATA]);
   }
+}
+
+/**
+ * Whether an error is the program's or Node's, and has this class. So a command has the same outcome in a test runner
+ * as outside it. An error from a `node:vm` context of the command's own does not count: existing logs, and members of
+ * other releases, have it as a value that is not plain data.
+ */
+function hasClass(error: unknown, name: "Error" | (typeof ENGINE_CLASSES)[number]): error is Error {
+  const kind = globalThis[name];
+  return error instanceof kind || (isInstance<Error>(error, kind) && error instanceof mainGlobals()[name]);
 }
 
 function dataField(name: string, value: unknown): [string, unknown][] {
@@ -74,7 +86,7 @@ function attempt<Value>(read: () => Value): Value | undefined {
 
 /** Whether an error has a class whose messages may change with the release of Node. */
 export function hasEngineClass(error: unknown): boolean {
-  return attempt(() => ENGINE_CLASSES.some((kind) => error instanceof kind)) === true;
+  return attempt(() => ENGINE_CLASSES.some((name) => hasClass(error, name))) === true;
 }
 
 export function encodeRejection(name: Rejection, message: string): Uint8Array {
@@ -103,7 +115,7 @@ export function detachError(error: unknown): unknown {
 
 function detach(error: unknown): unknown {
   const copy = (value: unknown) => (typeof value === "object" && isData(value) ? decodeData(encodeData(value)) : value);
-  if (!(error instanceof Error)) return copy(error);
+  if (!isError(error)) return copy(error);
   handlerErrors.add(error);
   for (const key of Object.getOwnPropertyNames(error)) {
     const value: unknown = key === "stack" ? undefined : Reflect.get(error, key);

@@ -3,6 +3,7 @@
  * Before it refuses a caller, the node catches up with the leader, so a permission that was just granted always works.
  */
 
+import { isInstance } from "../../base/realms.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import { authorize, type RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
@@ -35,7 +36,7 @@ export class Access implements AccessControl {
     const authStore = this.options.authStore();
     if (!authStore.isEnabled) return openTo(options);
     const identity = this.options.authenticator.identify(options.caller ?? {}, authStore);
-    const isKnown = !(identity instanceof Promise);
+    const isKnown = !isInstance(identity, Promise);
     if (isKnown && authorize(authStore, identity, permissions()) === undefined)
       return { revision: authStore.revision, identity };
     return this.#allowLater(permissions, options);

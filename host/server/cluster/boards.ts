@@ -5,6 +5,7 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
+import { isInstance } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import { LeaderService } from "../../boards/leader-service.js";
 import { type StatusLine, statusLineSchema } from "../../boards/operations.js";
@@ -267,7 +268,7 @@ function encodeConfigurationOf(members: readonly MemberInfo[], flags: number): U
   try {
     return encodeConfiguration(members, flags);
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
+    if (!isInstance(error, RangeError)) throw error;
     throw new BadConfigurationError(error.message);
   }
 }

@@ -4,6 +4,7 @@
  * have no effect. So can requests that take effect once however often they are sent.
  */
 
+import { isError } from "../../base/realms.js";
 import {
   BusyError,
   NotLeaderError,
@@ -288,7 +289,7 @@ async function afterUncertain<Result>(
     refused = { isConflict: status === CONFLICT, reason: `the leader answers ${status} to another attempt` };
   } catch (error) {
     // The errors of requests, in each protocol, say whether they are definite. Any other is a bug.
-    if (!(error instanceof Error && "definite" in error)) throw error;
+    if (!(isError(error) && "definite" in error)) throw error;
     refused = { isConflict: error instanceof ClusterError && error.isConflict, reason: error.message };
   }
   if (refused.isConflict) return retry("change pending", refused.reason);

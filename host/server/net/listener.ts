@@ -7,6 +7,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { MemoryBudget } from "../../base/memory-budget.js";
+import { isInstance } from "../../base/realms.js";
 import { HttpError, type HttpErrorName } from "../../http/http-error.js";
 import type { HttpRequest, RequestHandler } from "../../http/message.js";
 import { errorResponse, sendResponse } from "../../http/response.js";
@@ -158,7 +159,7 @@ export class ClientListener {
     sniff(socket, this.#timeouts.headers, (protocol) => {
       const isPlainHttp2 = protocol === "http/2" && this.#acceptor === undefined;
       const admitted = isPlainHttp2 ? this.#options.admits?.() : undefined;
-      if (admitted instanceof Promise) {
+      if (isInstance(admitted, Promise)) {
         this.#serveLater(socket, admitted);
         return;
       }

@@ -5,6 +5,7 @@
 
 import { crc32c } from "../../base/crc32c.js";
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
+import { isInstance } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
@@ -472,7 +473,7 @@ export class StoreService {
     if (agreed !== undefined) await agreed;
     if (freshness !== "serializable") await this.#backend.read(freshness, limits);
     const allowed = this.access.allow(() => required(this.#machine.space.whole()), options);
-    if (allowed instanceof Promise) await allowed;
+    if (isInstance(allowed, Promise)) await allowed;
     return this.#machine.space.whole();
   }
 

@@ -4,6 +4,7 @@
  */
 
 import { codeOf } from "../../base/fs-errors.js";
+import { isError } from "../../base/realms.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 
@@ -21,7 +22,7 @@ export interface SectorRead {
 
 /** Whether the error, or its cause, is an I/O error of the disk. */
 export function isIoError(error: unknown): boolean {
-  return codeOf(error) === "EIO" || (error instanceof Error && isIoError(error.cause));
+  return codeOf(error) === "EIO" || (isError(error) && isIoError(error.cause));
 }
 
 /**

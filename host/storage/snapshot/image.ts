@@ -1,5 +1,6 @@
 /** The image of a snapshot, on every host: the configuration as of its index in wire form, then the machine's bytes. */
 
+import { isInstance } from "../../base/realms.js";
 import { Configuration } from "../../core/abi.js";
 import { type ConfigurationInfo, configurationLength, decodeConfiguration } from "../../core/configuration.js";
 import type { SnapshotInfo } from "./store.js";
@@ -26,7 +27,7 @@ export function splitImage(image: Uint8Array): SnapshotImage | undefined {
     return { configuration, members: decodeConfiguration(configuration), machine: image.subarray(length) };
   } catch (error) {
     // The bytes end before the configuration does.
-    if (error instanceof RangeError) return undefined;
+    if (isInstance(error, RangeError)) return undefined;
     throw error;
   }
 }

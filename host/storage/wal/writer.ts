@@ -12,6 +12,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { isError } from "../../base/realms.js";
 import type { TermStart } from "../../traits/repair.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { isIoError } from "../fs/bad-sectors.js";
@@ -164,7 +165,7 @@ export class Writer {
   /** Records that nothing more can be written, and reports it the first time. */
   fail(error: unknown): void {
     if (this.failure !== undefined) return;
-    this.failure = error instanceof Error ? error : new Error(String(error));
+    this.failure = isError(error) ? error : new Error(String(error));
     this.rewritten?.(this.failure);
     this.events.failed(this.failure);
   }

@@ -1,5 +1,6 @@
 /** The responding side of peer requests: the handlers, and the requests that are being received, handled or answered. */
 
+import { isError } from "../../base/realms.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
 import type { Download } from "./download.js";
@@ -90,7 +91,7 @@ export class Responder {
       payload = await handler(request, context.peer);
     } catch (error) {
       status = ResponseStatus.FAILED;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = isError(error) ? error.message : String(error);
       payload = new TextEncoder().encode(reason).subarray(0, this.#channel.fragmentBytes);
     }
     if (this.#contexts.get(context.key) !== context) return;

@@ -1,5 +1,6 @@
 /** The verdict on a run or a replay: the rules during it, then liveness, then the clients' history. */
 
+import { isInstance } from "../../../host/base/realms.js";
 import { InvariantViolation } from "../../base/violation.js";
 import { type CheckResult, checkLinearizable } from "../../checkers/linearizability/linearizability.js";
 import type { OpenRun, Settings } from "../settings.js";
@@ -67,7 +68,7 @@ export function firstBroken(world: Pick<World, "report">, act: () => void): Inva
     return null;
   } catch (error) {
     if (error instanceof InvariantViolation) return error;
-    if (!(error instanceof WebAssembly.RuntimeError)) throw error;
+    if (!isInstance(error, WebAssembly.RuntimeError)) throw error;
     return describeTrap(world, error);
   }
 }

@@ -1,5 +1,6 @@
 /** Shows the results of a call on two engines side by side. */
 
+import { isInstance } from "../../../host/base/realms.js";
 import { Node as Layout, StatusCodeName } from "../../../host/core/abi.js";
 import { RemoteFault } from "../remote/conversation.js";
 import type { Frame } from "../remote/frames.js";
@@ -59,7 +60,7 @@ function callLive(core: RemoteCore, tape: Tape, call: number): { readonly lines:
 
 function isOutcome(error: unknown): error is Error {
   return (
-    error instanceof RemoteFault || error instanceof RemoteProcessError || error instanceof WebAssembly.RuntimeError
+    error instanceof RemoteFault || error instanceof RemoteProcessError || isInstance(error, WebAssembly.RuntimeError)
   );
 }
 

@@ -1,5 +1,6 @@
 /** Examines nodes' errors: whether the simulation caused them, and whether they are helpful. */
 
+import { isError } from "../../../host/base/realms.js";
 import { StorageError } from "../../../host/traits/storage.js";
 import { DiskError } from "./mount.js";
 
@@ -8,7 +9,7 @@ const MAX_CAUSES = 8;
 
 /** Whether an injected disk error is among an error's causes. A short lack of file descriptors excuses no failure. */
 export function isSimulated(error: unknown): boolean {
-  for (let cause = error, depth = 0; cause instanceof Error && depth < MAX_CAUSES; cause = cause.cause, depth++) {
+  for (let cause = error, depth = 0; isError(cause) && depth < MAX_CAUSES; cause = cause.cause, depth++) {
     if (cause instanceof DiskError) return cause.code !== "EMFILE";
   }
   return false;
@@ -22,5 +23,5 @@ export function checkErrorMessage(error: unknown, directory: string): string | u
 }
 
 export function describeError(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return isError(error) ? (error.stack ?? error.message) : String(error);
 }

@@ -3,6 +3,7 @@
  * may fail because of an injected disk error, but for no other reason.
  */
 
+import { isError } from "../../../host/base/realms.js";
 import { Header } from "../../../host/core/abi.js";
 import { GroupHost, type GroupNotice } from "../../../host/groups/host.js";
 import { GroupWal } from "../../../host/groups/wal/wal.js";
@@ -227,7 +228,7 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
 
   #failed(incarnation: Incarnation, error: unknown): void {
     if (!incarnation.alive) return;
-    const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
+    const cause = isError(error) && error.cause !== undefined ? error.cause : error;
     // More has rotted since the group's log was opened. The next start repairs it.
     const isLate = cause instanceof DamageError && this.mayBeDamaged && this.running === undefined;
     if (isLate) this.world.probe("damage met while starting");

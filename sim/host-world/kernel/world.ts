@@ -4,6 +4,7 @@
  * tick comes only when no microtask is left), and then the rules are checked. The same settings give the same run.
  */
 
+import { isError } from "../../../host/base/realms.js";
 import { Digest } from "../../base/digest.js";
 import { Chaos, type ChaosOperator, type ChaosTarget, type ChaosWorld } from "./chaos.js";
 import { EventLabel, EventQueue, type SimEvent } from "./event-queue.js";
@@ -173,7 +174,7 @@ export abstract class World implements ChaosWorld {
 
   /** Runs a client or an operator in the background. An error in it is a violation. */
   spawn(work: Promise<unknown>): void {
-    work.catch((error: unknown) => this.violate("client", error instanceof Error ? `${error.stack}` : `${error}`));
+    work.catch((error: unknown) => this.violate("client", isError(error) ? `${error.stack}` : `${error}`));
   }
 
   /** Counts that a rare path was reached. */

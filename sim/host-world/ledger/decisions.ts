@@ -4,6 +4,7 @@
  */
 
 import { FieldReader } from "../../../host/base/bytes.js";
+import { isBytes } from "../../../host/base/checks.js";
 import { decodeData } from "../../../host/machine/codec.js";
 import type { Facts } from "../../../host/member/directory/replica-record.js";
 import type { Poll } from "../../../host/replica/cluster/peer-status.js";
@@ -93,7 +94,7 @@ function watchForwarding({ node }: RunningReplica, violate: Violate): void {
   node.requests.handle = (kind, handler) => {
     const receive: typeof handler = (request, from) => {
       const late = last !== undefined && last.term < node.term ? handler(last.request, last.from) : undefined;
-      if (late instanceof Uint8Array && new FieldReader(late).u32() > 0)
+      if (isBytes(late) && new FieldReader(late).u32() > 0)
         violate(`takes entries of term ${last?.term} in term ${node.term}`);
       last = { request: new Uint8Array(request), from, term: new FieldReader(request).u64() };
       return handler(request, from);

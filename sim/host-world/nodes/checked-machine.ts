@@ -1,6 +1,7 @@
 /** A wrapper around any state machine that reports each command and each snapshot to the cluster's applied log. */
 
 import { createHash } from "node:crypto";
+import { isBytes } from "../../../host/base/checks.js";
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../../../host/traits/machine.js";
 import type { AppliedLog } from "./applied-log.js";
 
@@ -61,7 +62,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
   snapshot(): Iterable<Uint8Array> {
     this.#takes = true;
     const state = this.inner.snapshot();
-    const pieces = state instanceof Uint8Array ? [state] : [...state];
+    const pieces = isBytes(state) ? [state] : [...state];
     const hash = createHash("sha256");
     for (const piece of pieces) hash.update(piece);
     if (this.isAlive()) this.applications.saved(hash.digest("hex"), this.last);

@@ -3,6 +3,8 @@
  * takes no virtual time, and the run does not depend on how long it took.
  */
 
+import { isInstance } from "../../../host/base/realms.js";
+
 /** Real time after which work counts as hanging, in ms. */
 const MAX_WAIT = 60_000;
 
@@ -15,7 +17,7 @@ export class RealWork {
 
   /** Has the world wait for a result, if that is a promise. */
   track<Result>(result: Result): Result {
-    if (!(result instanceof Promise)) return result;
+    if (!isInstance(result, Promise)) return result;
     this.count++;
     const forget = () => this.#pending.delete(settled);
     const settled: Promise<unknown> = result.then(forget, forget);

@@ -3,6 +3,7 @@
  * second cluster behind an open connection, because a new connection compares identities.
  */
 
+import { isInstance } from "../../../host/base/realms.js";
 import { readNodeRecord, writeNodeRecord } from "../../../host/member/directory/node-record.js";
 import { ROSTER_FILE } from "../../../host/member/directory/record.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
@@ -116,7 +117,7 @@ export class EditedList {
         return undefined;
       });
     } catch (error) {
-      if (id !== 1 || !(error instanceof RangeError && error.message.includes("with join"))) throw error;
+      if (id !== 1 || !(isInstance(error, RangeError) && error.message.includes("with join"))) throw error;
       this.#refusal = error.message;
     }
   }

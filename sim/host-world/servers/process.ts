@@ -1,6 +1,7 @@
 /** A process on a simulated machine. It starts the production server (host/server/server.ts) in a simulated environment. */
 
 import { type Logger, pino } from "#included/pino";
+import { isError } from "../../../host/base/realms.js";
 import { KvMachine } from "../../../host/kv/machine.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { Passwords } from "../../../host/server/auth/passwords.js";
@@ -99,7 +100,7 @@ export class ServerProcess {
       this.world.probe("servers started");
       const sidecar = accompany?.(server);
       const end = await Promise.race([this.#stopRequested, server.failed, ...(sidecar ? [sidecar.failed] : [])]);
-      if (end instanceof Error) throw end;
+      if (isError(end)) throw end;
       if (end === "stop") await sidecar?.beforeStop();
       this.isUp = false;
       await server.stop({ handOver: end === "stop" });

@@ -4,6 +4,7 @@
  * input, flushes the effects, and stores the arena again.
  */
 
+import { isInstance } from "../../../host/base/realms.js";
 import { Node as Layout, Role, StatusCode, TimerKind } from "../../../host/core/abi.js";
 import { CoreInstance } from "../../../host/core/instance.js";
 import type { CoreModule } from "../../../host/core/module.js";
@@ -118,7 +119,7 @@ export class LocalModel {
       return this.#take(image, words[start + Local.LED] as number, this.format.commit(words, start), input);
     } catch (error) {
       if (error instanceof RuleBroken) return brokenOutcome(error);
-      if (!(error instanceof WebAssembly.RuntimeError)) throw error;
+      if (!isInstance(error, WebAssembly.RuntimeError)) throw error;
       return brokenOutcome(new RuleBroken("no trap", `node ${self} traps: ${error.message}`));
     }
   }

@@ -1,6 +1,7 @@
 /** Compares two executions of the same step. */
 
 import { describeError } from "../../../host/base/fs-errors.js";
+import { isError } from "../../../host/base/realms.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import { decodeOutcome, encodeError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { type Difference, findStateDifference, show } from "./difference.js";
@@ -89,13 +90,13 @@ export function differenceOfOutcomes(one: Outcome, other: Outcome): Difference |
 export function comparable(outcome: Outcome): Outcome {
   if ("result" in outcome) return outcome;
   const { error } = decodeOutcome(encodeError(outcome.error)) as { error: unknown };
-  return { error: error instanceof Error ? { ...error, name: error.name, message: error.message } : error };
+  return { error: isError(error) ? { ...error, name: error.name, message: error.message } : error };
 }
 
 export function showOutcome(outcome: Outcome): string {
   if ("result" in outcome) return show(outcome.result);
   const { error } = outcome;
-  if (!(error instanceof Error)) return `throws ${show(error)}`;
+  if (!isError(error)) return `throws ${show(error)}`;
   return `throws ${describeError({ message: String(error), cause: error.cause })}`;
 }
 

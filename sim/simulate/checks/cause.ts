@@ -4,6 +4,7 @@
  */
 
 import { inspect } from "node:util";
+import { isBytes } from "../../../host/base/checks.js";
 import type { Aspect, Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
@@ -67,7 +68,7 @@ function findValue(reads: readonly Read[], data: unknown): Read | undefined {
   const holds = (form: string) =>
     text.includes(form) && new RegExp(`(?<!\\d)${form.replace(/\W/g, "\\$&")}(?!\\d)`).test(text);
   const formsOf = ({ aspect, value }: Read) => {
-    if (value instanceof Uint8Array) return [Buffer.from(value).toString("hex")];
+    if (isBytes(value)) return [Buffer.from(value).toString("hex")];
     return aspect === "clock" ? [String(value), new Date(Number(value)).toISOString()] : [String(value)];
   };
   return distinct.find((each) => formsOf(each).some((form) => holds(form)));

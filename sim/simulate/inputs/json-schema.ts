@@ -4,6 +4,7 @@
  */
 
 import { toJsonSchema } from "#included/valibot-json-schema";
+import { isInstance } from "../../../host/base/realms.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 
 type Bound = `${"min" | "max"}${"imum" | "Length" | "Items" | "Properties"}` | `exclusiveM${"in" | "ax"}imum`;
@@ -99,7 +100,7 @@ function ofValibot(schema: InputSchema): JsonSchema {
     const { requirement, type } = valibotAction;
     const { allOf = [], pattern: own, ...rest } = jsonSchema;
     // The converter keeps only one pattern, and none for a format. It drops the bounds of dates and bigints.
-    const pattern = requirement instanceof RegExp ? requirement.source : own;
+    const pattern = isInstance(requirement, RegExp) ? requirement.source : own;
     if (pattern !== undefined) return { ...rest, allOf: [...allOf, { pattern }] };
     const bound = { min_value: "minimum", max_value: "maximum" }[type as string];
     return bound && typeof requirement !== "number" ? { ...jsonSchema, [bound]: Number(requirement) } : undefined;

@@ -4,6 +4,7 @@
  */
 
 import { expectText, kindOf } from "../../../base/checks.js";
+import { isError } from "../../../base/realms.js";
 import { hashOf } from "../../equality.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { type Executable, hasTable, type Queryable, selectRows } from "../driver.js";
@@ -52,7 +53,7 @@ export function runMigrations(db: Executable, list: readonly Required<Migration>
         db.exec(part);
       } catch (error) {
         // The store must still recognize the driver's error, so it is not wrapped.
-        if (error instanceof Error && !isStoreFailure(error))
+        if (isError(error) && !isStoreFailure(error))
           error.message = `${error.message.replace(REBUILD_HINT, hint)} (in migration ${at + 1})`;
         throw error;
       }

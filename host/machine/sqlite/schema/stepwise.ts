@@ -6,6 +6,7 @@
  *   3. If a script fails, and may depend on its neighbours, it is joined with them (plan.ts), and all begins again.
  */
 
+import { isError } from "../../../base/realms.js";
 import type { StoreEnvironment, TransactionKind } from "../../machine.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { UNFINISHED } from "../driver.js";
@@ -115,7 +116,7 @@ class StepwiseRun {
     }
     const { error } = furthest;
     const hint = plan.refusal ?? plan.describeAmbiguity();
-    if (hint !== undefined && error instanceof Error && /constraint|foreign key/i.test(error.message))
+    if (hint !== undefined && isError(error) && /constraint|foreign key/i.test(error.message))
       error.message += `. Note that ${hint}`;
     throw error;
   }

@@ -1,5 +1,6 @@
 /** The errors of the store's service and of the cluster, as HTTP errors. */
 
+import { isInstance } from "../../../base/realms.js";
 import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../../http/http-error.js";
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
@@ -72,7 +73,7 @@ export function permit(
   options: CallOptions,
 ): Permit | Promise<Permit> {
   const permitted = access.allow(required, options);
-  return permitted instanceof Promise ? permitted.catch(refuse) : permitted;
+  return isInstance(permitted, Promise) ? permitted.catch(refuse) : permitted;
 }
 
 /** Rethrows an error, converting a StoreError into an {@link HttpError}. */

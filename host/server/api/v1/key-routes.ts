@@ -1,5 +1,6 @@
 /** The resources of the store: single keys, and transactions over several. Writes are in key-writes.ts. */
 
+import { isInstance } from "../../../base/realms.js";
 import { HttpError } from "../../../http/http-error.js";
 import type { BufferedResponse } from "../../../http/response.js";
 import type { KvEntry, KvMachine } from "../../../kv/machine.js";
@@ -93,7 +94,7 @@ class KeyReads {
       act: async () => {
         if (!node.tryRead(kind)) await node.read(kind);
         const permitted = this.#admitReader(context, key);
-        if (permitted instanceof Promise) await permitted;
+        if (isInstance(permitted, Promise)) await permitted;
         return valueResponse(context, key, this.#entry(key), this.#applied());
       },
       isDoneHere: () => keepsState(node) && (!node.isCorrupt || node.isLeader),

@@ -6,6 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { codeOf } from "../../../base/fs-errors.js";
 
 /** Where the page may be: relative to host/server/api/v1/ in the sources, and to dist/host/server/api/v1/. */
 const CANDIDATES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
@@ -82,7 +83,7 @@ function filesOf(directory: URL): string[] {
   try {
     return readdirSync(fileURLToPath(directory), { recursive: true, encoding: "utf8" });
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
+    if (codeOf(error) === "ENOENT") return [];
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** The binary form of a long message, piece by piece. Its length goes first, and so does that of each message inside. */
 
 import { BinaryWriter, type DescField, type DescMessage, WireType } from "#included/protobuf";
+import { isBytes } from "../../../base/checks.js";
 import type { TimeSlicer } from "../../../base/time-slicer.js";
 import { encode, type Fields } from "./codec.js";
 import { partsOf } from "./parts.js";
@@ -44,7 +45,7 @@ export async function longBinary(
   const all = piecesOf(type, message);
   let next = all.next();
   for (; next.done !== true; next = all.next()) {
-    if (next.value instanceof Uint8Array) bytes += next.value.length;
+    if (isBytes(next.value)) bytes += next.value.length;
     else heads.push(next.value);
     if (kept !== undefined && (bytes > KEPT_BYTES || mayKeep?.(bytes) === false)) {
       kept = undefined;
@@ -82,7 +83,7 @@ function* piecesOf(type: DescMessage, message: Fields): Generator<Piece, number>
 /** @param heads the heads from the first pass, which know their lengths */
 function* withHeads(pieces: Iterable<Piece>, heads: readonly Head[]): Generator<Uint8Array> {
   let next = 0;
-  for (const piece of pieces) yield piece instanceof Uint8Array ? piece : bytesOf(heads[next++] as Head);
+  for (const piece of pieces) yield isBytes(piece) ? piece : bytesOf(heads[next++] as Head);
 }
 
 function* slicesOf(bytes: Uint8Array): Generator<Uint8Array> {

@@ -4,6 +4,7 @@
  */
 
 import type { Logger } from "#included/pino";
+import { isError } from "../../../base/realms.js";
 import { MemberRole } from "../../../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../../../core/configuration.js";
 import { type MemberNotice, TORN_TAIL } from "../../../member/notices.js";
@@ -235,7 +236,7 @@ function lasting({ roles = MemberRole.VOTER }: MemberInfo): number {
 }
 
 function isAboutFullDisk(error: unknown): boolean {
-  for (let one = error; one instanceof Error; one = one.cause) {
+  for (let one = error; isError(one); one = one.cause) {
     if ("code" in one && FULL.includes(String(one.code))) return true;
   }
   return false;

@@ -4,6 +4,7 @@
  */
 
 import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
+import { isInstance } from "../../../base/realms.js";
 import { sleep } from "../../../base/runtime.js";
 import type { StoreError } from "../../../kv/errors.js";
 import type { KeySpace } from "../../../kv/key-space.js";
@@ -88,7 +89,7 @@ export class KeyWatchStream implements WatchStream {
     }
     const own = copyOf(request);
     const allowed = this.#options.allow(own);
-    if (!(allowed instanceof Promise)) {
+    if (!isInstance(allowed, Promise)) {
       this.#begin(id, own, allowed);
       return;
     }

@@ -3,6 +3,7 @@
  * The client's request is forwarded as it is. The leader authorizes and encodes it, so a witness and a leader of any release can take part.
  */
 
+import { isInstance } from "../../../base/realms.js";
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../../kv/command.js";
 import { StoreError } from "../../../kv/errors.js";
@@ -85,7 +86,7 @@ export class CommandWriter {
       act: async () => {
         try {
           const permit = authorize();
-          const { revision } = permit instanceof Promise ? await permit : permit;
+          const { revision } = isInstance(permit, Promise) ? await permit : permit;
           const full = key !== undefined && grows(command) ? this.options.writePath.checkSpace() : undefined;
           if (key !== undefined && full !== undefined && !(await this.#isRepeat(key))) throw full;
           const entry = key === undefined ? bytes : keyed(bytes, key, this.options.writePath.stamp());

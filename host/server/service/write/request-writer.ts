@@ -1,5 +1,6 @@
 /** Writes in the request format (kv/request.ts): this node encodes the entry, and answers once it has applied it. */
 
+import { isInstance } from "../../../base/realms.js";
 import type { TimeSlicer } from "../../../base/time-slicer.js";
 import { StoreError } from "../../../kv/errors.js";
 import { guarded } from "../../../kv/guard.js";
@@ -36,7 +37,7 @@ export class RequestWriter {
       permissions: () => requiredPermissions(request, machine.space.whole()),
       attempt: async (authorize) => {
         const permit = authorize();
-        const { revision } = permit instanceof Promise ? await permit : permit;
+        const { revision } = isInstance(permit, Promise) ? await permit : permit;
         const txn = txnToEstimate(request);
         if (txn === undefined) return this.#ask(request, revision, limits);
         const { history } = machine.space.whole();

@@ -11,7 +11,7 @@
  */
 
 import * as fs from "node:fs";
-import { reasonOf } from "../../../base/fs-errors.js";
+import { codeOf, reasonOf } from "../../../base/fs-errors.js";
 import { StorageError } from "../../../traits/storage.js";
 import type { DirectoryLock } from "../file-system.js";
 import { isLocal } from "../local-disk.js";
@@ -114,7 +114,7 @@ export class Lease implements DirectoryLock {
    */
   #failed(cause: unknown): StorageError {
     if (this.#loss !== undefined) return this.#loss;
-    const code = cause instanceof Error && "code" in cause ? String(cause.code) : undefined;
+    const code = codeOf(cause);
     const isGone = cause === undefined || code === "ENOENT" || code === "ESTALE";
     const what = isGone
       ? `its lock file ${this.#file} is gone. Either another node took over the directory, because this one had shown no ` +

@@ -8,6 +8,7 @@
 
 import * as fs from "node:fs";
 import { removeTree } from "../../../base/file-tree.js";
+import { codeOf } from "../../../base/fs-errors.js";
 import { type ProcessIdentity, UNKNOWN } from "./process.js";
 
 /** The name of a lock file. Earlier versions take the last part, the thread, for part of the boot id. */
@@ -45,7 +46,7 @@ export function writeLock(file: string, { host, namespace }: ProcessIdentity): n
   try {
     descriptor = fs.openSync(file, "wx");
   } catch (cause) {
-    if (hasCode(cause, "EEXIST")) return undefined;
+    if (codeOf(cause) === "EEXIST") return undefined;
     throw cause;
   }
   try {
@@ -87,7 +88,7 @@ function readLock(file: string) {
     descriptor = fs.openSync(file, "r");
   } catch (cause) {
     // It was removed meanwhile.
-    if (hasCode(cause, "ENOENT")) return undefined;
+    if (codeOf(cause) === "ENOENT") return undefined;
     throw cause;
   }
   try {
@@ -115,8 +116,4 @@ function newestChange(directory: string): number {
     return fs.statSync(`${directory}/${name}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   });
   return Math.max(...times);
-}
-
-function hasCode(cause: unknown, code: string): boolean {
-  return cause instanceof Error && "code" in cause && cause.code === code;
 }

@@ -10,6 +10,7 @@
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { threadId } from "node:worker_threads";
+import { codeOf } from "../../../base/fs-errors.js";
 
 export const UNKNOWN = "0";
 /** The initial namespace of a Linux system has this number (PROC_PID_INIT_INO). All processes are visible in it. */
@@ -76,7 +77,7 @@ function isRunning({ pid, startTime }: ProcessIdentity): boolean {
     process.kill(pid, 0);
   } catch (cause) {
     // Any other error, such as a missing permission, means that the process exists.
-    if (cause instanceof Error && "code" in cause && cause.code === "ESRCH") return false;
+    if (codeOf(cause) === "ESRCH") return false;
   }
   const stat = readStat(pid);
   // It may be hidden from this process, and still run.

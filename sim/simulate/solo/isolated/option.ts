@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { workerData } from "node:worker_threads";
 import { kindOf } from "../../../../host/base/checks.js";
+import { isUrl } from "../../../../host/base/realms.js";
 
 export interface MachineFile {
   readonly url: string;
@@ -18,8 +19,7 @@ export function checkMachineFile(file: unknown): MachineFile | undefined {
   // Each member would start members of its own, without end.
   if (workerData?.isolatedMember !== undefined)
     throw new Error("it calls simulate: move the machine to a module of its own");
-  if (typeof file !== "string" && !(file instanceof URL))
-    throw new TypeError(`machineFile is ${kindOf(file)}: ${ADVICE}`);
+  if (typeof file !== "string" && !isUrl(file)) throw new TypeError(`machineFile is ${kindOf(file)}: ${ADVICE}`);
   const url = String(file).startsWith("file:") ? new URL(file) : pathToFileURL(String(file));
   if (!existsSync(url)) throw new RangeError(`machineFile ${fileURLToPath(url)} does not exist: ${ADVICE}`);
   return { url: url.href, isImplied: false };
