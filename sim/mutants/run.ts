@@ -19,6 +19,7 @@ import {
 import { CORE_MUTANTS } from "./core.js";
 import type { Finding } from "./finding.js";
 import { HOST_MUTANTS } from "./hosts.js";
+import { Journal } from "./journal.js";
 import type { HostMutant, Mutant } from "./mutant.js";
 import { figuresOf, lineOf, type Outcome, outcomeOf, summaryOf, tableOf } from "./report.js";
 import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
@@ -39,6 +40,7 @@ const USAGE = `usage: npm run mutants -- [options]
   --seeds N       runs of the simulator for a mutant of the core (${USUAL_RUNS.seeds})
   --worlds N      runs of the simulator of hosts for one of a host (${USUAL_RUNS.worlds})
   --jobs N        mutants at the same time (1)
+  --resume FILE   note each catch in this file, and skip the mutants that it lists; delete it when the sources change
   --no-baseline   do not ask the checks about the sources as they are
   --json          write one JSON document instead of a table
   --list          list the mutants, with the rule that each removes, and test none
@@ -53,6 +55,7 @@ interface Options {
   readonly all: boolean;
   readonly runs: CheckRuns;
   readonly jobs: number;
+  readonly resume: string | undefined;
   readonly baseline: boolean;
   readonly json: boolean;
   readonly list: boolean;
@@ -73,6 +76,7 @@ function parseOptions(args: readonly string[]): Options {
       seeds: { type: "string", default: `${USUAL_RUNS.seeds}` },
       worlds: { type: "string", default: `${USUAL_RUNS.worlds}` },
       jobs: { type: "string", default: "1" },
+      resume: { type: "string" },
       "no-baseline": { type: "boolean", default: false },
       json: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
@@ -95,6 +99,7 @@ function parseOptions(args: readonly string[]): Options {
     list: values.list,
     runs: { seeds: wholeNumber("--seeds", values.seeds), worlds: wholeNumber("--worlds", values.worlds) },
     jobs: wholeNumber("--jobs", values.jobs),
+    resume: values.resume,
     baseline: !values["no-baseline"],
   };
 }
@@ -198,9 +203,12 @@ async function testAll(options: Options, origin: string, tell: (line: string) =>
       return checkHost(check, directory, selection, options.runs);
     }),
   );
+  const journal = new Journal(options.resume);
+  const taskOf = (mutant: Mutant, kind: Outcome["kind"], test: () => Promise<Map<CheckName, Finding>>) => () =>
+    journal.outcomeOf(mutant.name, () => outcomeOfRun(mutant, kind, test()));
   const tasks = [
-    ...options.core.map((mutant) => () => outcomeOfRun(mutant, "core", testCore(mutant, origin, options))),
-    ...options.hosts.map((mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, origin, options, baseline))),
+    ...options.core.map((mutant) => taskOf(mutant, "core", () => testCore(mutant, origin, options))),
+    ...options.hosts.map((mutant) => taskOf(mutant, "host", () => testHost(mutant, origin, options, baseline))),
   ];
   let done = 0;
   const report = (outcome: Outcome) => {

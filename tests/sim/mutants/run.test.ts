@@ -1,12 +1,15 @@
 /** The mutation run: the selection of checks, the runs of whole hosts, and the report. */
 
+import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
 import { HostBaseline } from "../../../sim/mutants/baseline.js";
 import type { CheckName } from "../../../sim/mutants/checks.js";
 import type { Finding } from "../../../sim/mutants/finding.js";
+import { Journal } from "../../../sim/mutants/journal.js";
 import { figuresOf, type Outcome, outcomeOf, summaryOf, tableOf } from "../../../sim/mutants/report.js";
 import { main } from "../../../sim/mutants/run.js";
+import { inWorkshop } from "../../../sim/mutants/workshop.js";
 import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
 
 const NOTHING: Finding = { ms: 9000, outcome: "nothing", by: "" };
@@ -78,6 +81,22 @@ describe("the baseline of the hosts", () => {
     );
   });
 });
+
+it("a resumed run tests only the mutants that have not been caught", () =>
+  inWorkshop(async (directory) => {
+    const tested: string[] = [];
+    const run = async (outcomes: readonly Outcome[]) => {
+      const journal = new Journal(join(directory, "journal.jsonl"));
+      const test = async (outcome: Outcome) => {
+        tested.push(outcome.name);
+        return outcome;
+      };
+      return Promise.all(outcomes.map((outcome) => journal.outcomeOf(outcome.name, () => test(outcome))));
+    };
+    await run(OUTCOMES.slice(0, 3));
+    expect(await run(OUTCOMES)).toEqual(OUTCOMES);
+    expect(tested).toEqual(["one", "two", "three", "three", "four"]);
+  }));
 
 describe("arguments", () => {
   afterEach(() => void vi.restoreAllMocks());
