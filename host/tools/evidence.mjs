@@ -4,7 +4,7 @@
  *   npm run evidence                           what is there, and what is missing
  *   npm run evidence -- campaign mutants       produces these pieces
  *   npm run evidence -- --missing --jobs 2     produces all that are missing
- *   npm run evidence -- replicas --seed 5000 --runs 1000      or --minutes 10: other seeds for replicas or boards
+ *   npm run evidence -- replicas --runs 5000   another number of runs for replicas or boards
  *
  * Exit status 0: nothing is missing, or all requested pieces have passed. 1: otherwise.
  */
@@ -40,23 +40,21 @@ async function main() {
     options: {
       missing: { type: "boolean" },
       jobs: { type: "string", default: "1" },
-      seed: { type: "string" },
       runs: { type: "string" },
-      minutes: { type: "string" },
     },
   });
   const named = positionals.map(pieceNamed);
   if (!/^[1-9]\d*$/.test(values.jobs)) throw new Error(`--jobs is ${values.jobs}, and must be 1 or more`);
-  const { jobs, missing, ...seeds } = values;
-  if (Object.keys(seeds).length > 0 && !["replicas", "boards"].includes(String(positionals)))
-    throw new Error('--seed, --runs and --minutes apply only to the evidence "replicas" or "boards": name it alone');
+  const { jobs, missing, runs } = values;
+  if (runs !== undefined && !["replicas", "boards"].includes(String(positionals)))
+    throw new Error('--runs applies only to the evidence "replicas" or "boards": name it alone');
   await install();
   await buildOrThrow();
   const core = builtCore();
   const wanted = new Set([...named, ...(missing ? missingPieces(core) : [])]);
   if (wanted.size === 0) return report(core);
   let ok = true;
-  for (const piece of wanted) ok = (await produce(piece, core, jobs, seeds)) && ok;
+  for (const piece of wanted) ok = (await produce(piece, core, jobs, runs)) && ok;
   return ok;
 }
 

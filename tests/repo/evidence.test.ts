@@ -3,10 +3,20 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { firstSeedOf, UNTRACED } from "../../host/tools/evidence/first-pass.mjs";
 import { summarizeMutants } from "../../host/tools/evidence/mutant-summary.mjs";
-import { builtCore, coreRow, DIRECTORY, missingPieces, PIECES, ROOT } from "../../host/tools/evidence/pieces.mjs";
+import {
+  builtCore,
+  coreRow,
+  DIRECTORY,
+  fileOf,
+  missingPieces,
+  PIECES,
+  ROOT,
+  summarizeBoards,
+} from "../../host/tools/evidence/pieces.mjs";
 import { summarizeReplicas } from "../../host/tools/evidence/replicas.mjs";
-import { summaryOf } from "../../sim/mutants/report.js";
+import { figuresOf, outcomeOf } from "../../sim/mutants/report.js";
 
 const HINT = "`npm run evidence` says what is missing, and how to produce it";
 
@@ -27,17 +37,35 @@ describe("the evidence", () => {
     ).toEqual([]);
   });
 
+  it.each(PIECES)("of $name names its release, its date, and the cause of each failure", (piece) => {
+    const report = readFileSync(join(ROOT, fileOf(piece, core)), "utf8");
+    expect(report).toMatch(/^\| sources \| .*release [\d.]+, commit `\w+` \|\n\| date \| \d{4}-\d\d-\d\d \|$/m);
+    expect(report).not.toContain(UNTRACED);
+  });
+
   it("does not count for another core, even one whose first digits are the same", () => {
     const other = core.slice(0, 12).padEnd(core.length, "0");
     expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
   });
 });
 
-it("the report on mutants has a row for each check that the mutation run prints", () => {
-  const times = { medianMs: 2000, longestMs: 3000 };
-  const checks = [{ check: "world", asked: 4, caught: 3, undecided: 1, ...times }] as const;
-  const output = summaryOf({ mutants: 4, caught: 4, survivors: [], checks, ...times });
-  expect(summarizeMutants(`a table\n\n${output}\n`)).toMatch(/4 of 4 mutants.*of hosts \| 4 \| 3 \| 2.0 s \| 3.0 s/s);
+it("each commit has seeds of its own, which fit 31 bits and lie above those that people type", () => {
+  const seeds = ["00000000", "00000001", "00004e1f", "ffffffff"].map((digits) => firstSeedOf(digits.padEnd(40, "a")));
+  expect(seeds).toEqual([10_000_000, 10_100_000, 2_009_900_000, 739_500_000]);
+});
+
+it("the report on mutants has a row for each check, and names the survivors", () => {
+  const outcomes = (["caught", "nothing"] as const).map((outcome) => {
+    const mutant = { name: outcome, rule: "A rule.", file: "a.ts", text: "a", instead: "b" };
+    return outcomeOf(mutant, "host", new Map([["world", { ms: 2000, outcome, by: "" }]]));
+  });
+  const summary = summarizeMutants({ ...figuresOf(outcomes), outcomes });
+  expect(summary).toMatch(/1 of 2 mutants.*`nothing` .*A rule. \| not traced.*of hosts \| 2 \| 1 \| 2.0 s \| 2.0 s/s);
+});
+
+it("the report on boards has a row for each seed that has failed", () => {
+  const output = "Seed 7 hangs. Repeat it: a command\n\nSeeds 1 to 9 in 3 s, 0.33 s for each: 1 FAILED\n";
+  expect(summarizeBoards(output)).toMatch(/\| 7 \| The run hangs.* \| not traced.*1 FAILED/s);
 });
 
 it("the report on replicas names failures, limits and missed paths, and no other counters", () => {
@@ -52,6 +80,8 @@ it("the report on replicas names failures, limits and missed paths, and no other
     troubles: [],
     failures: [{ seed: 7, rule: "history", detail: "member 2 differs\nits story" }],
   });
-  expect(summary).toMatch(/1 of 1,000 runs.*Seed 7 breaks `history`: member 2.*replicas moved.*no digest \| 3/s);
+  expect(summary).toMatch(
+    /1 of 1,000 runs.*\| 7 \| `history`: member 2 differs \| not traced.*replicas moved.*no digest \| 3/s,
+  );
   expect(summary).not.toMatch(/evicted|its story/);
 });

@@ -1,5 +1,9 @@
 /** The readable part of a report on mutants. The table with a row for each mutant stays in build/evidence/. */
 
+import { tableOfFailures } from "./first-pass.mjs";
+
+/** @import { Figures, Outcome } from "../../../sim/mutants/report.js" */
+
 const ABOUT =
   "A *mutant* is a copy of the source code with one rule removed on purpose. It is *caught* if a check fails on it. " +
   "[The checks](../internals/testing.md#mutants) run in turn, so each one sees only the mutants that no earlier " +
@@ -9,8 +13,6 @@ const LIMITS =
   "together with the check that catches them. Mutants that were added after the commit above are not covered. " +
   "The command below lists each mutant with the check that caught it.";
 const HEAD = ["| check | mutants tried | caught | median time to catch | longest |", "|---|---|---|---|---|"];
-const TOTAL = /^\d+ of \d+/;
-const CHECK = /^(.+): (\d+) of the (\d+) .*? (\S+ s) by the median, (\S+ s) at most/;
 /** Descriptions of the checks whose names do not explain them. */
 const NAMES = new Map([
   ["world", "the simulator of hosts"],
@@ -19,17 +21,27 @@ const NAMES = new Map([
   ["tests", "the test files that the mutant names"],
 ]);
 
+/** @param {number} ms */
+const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
+
 /**
- * @param {string} output that of host/tools/mutants.mjs: a table, an empty line, the total, and a line for each check
+ * @param {Figures & { outcomes: readonly Outcome[] }} result the output of `npm run mutants -- --json`
  */
-export function summarizeMutants(output) {
-  const [total = "", ...lines] = (output.trim().split("\n\n").at(-1) ?? "").split("\n");
-  const rows = lines.map((line) => {
-    const [, check, caught, tried, median, longest] = CHECK.exec(line) ?? [];
-    if (check === undefined) throw new Error(`this line does not summarize a check: ${line}`);
-    return `| ${NAMES.get(check) ?? check} | ${tried} | ${caught} | ${median} | ${longest} |`;
-  });
-  return [`**${TOTAL.exec(total)?.[0]} mutants were caught.**`, ABOUT, [...HEAD, ...rows].join("\n"), LIMITS].join(
-    "\n\n",
+export function summarizeMutants({ caught, checks, mutants, outcomes }) {
+  const rows = checks.map(
+    ({ asked, caught, check, longestMs, medianMs }) =>
+      `| ${NAMES.get(check) ?? check} | ${asked} | ${caught} | ${seconds(medianMs)} | ${seconds(longestMs)} |`,
   );
+  const survivors = outcomes.filter(({ caughtBy }) => caughtBy === null);
+  const paragraphs = [
+    `**${caught} of ${mutants} mutants were caught.**`,
+    tableOfFailures(
+      "mutant",
+      survivors.map(({ name, rule }) => [`\`${name}\``, `No check noticed the loss of this rule: ${rule}`]),
+    ),
+    ABOUT,
+    [...HEAD, ...rows].join("\n"),
+    LIMITS,
+  ];
+  return paragraphs.filter((paragraph) => paragraph !== "").join("\n\n");
 }

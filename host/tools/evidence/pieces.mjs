@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { tableOfFailures } from "./first-pass.mjs";
 import { summarizeMutants } from "./mutant-summary.mjs";
 import { summarizeReplicas } from "./replicas.mjs";
 
@@ -13,6 +14,8 @@ export const DIRECTORY = "docs/evidence";
 /** The digits of a core's sha256 in file names. */
 const DIGITS = 12;
 const DAY_MINUTES = 1440;
+const REPLICA_RUNS = "2000";
+const BOARD_RUNS = "1200";
 const CLI = "dist/host/cli/main.js";
 const MUTANTS = "host/tools/mutants.mjs";
 
@@ -20,11 +23,11 @@ const MUTANTS = "host/tools/mutants.mjs";
  * @typedef {object} Production
  * @property {string} jobs the number of workers
  * @property {string} scratch a directory for intermediate files, from the root
- * @property {{seed?: string, runs?: string, minutes?: string}} seeds the first seed and the extent of the runs of
- *   replicas or boards
- * @property {(name: string, args: string[], reportsFailures?: boolean) => Promise<string>} run runs Node with arguments
- *   and returns its standard output, which is also kept in `scratch` under the name. A step that has succeeded on this
- *   core and commit is not repeated. With `reportsFailures`, the JSON of a step that has failed is returned too.
+ * @property {number} seed the first seed of replicas and boards, which follows from the commit
+ * @property {string | undefined} runs their number of runs, unless it is the usual one
+ * @property {(name: string, args: string[], result?: RegExp) => Promise<string>} run runs Node with arguments and
+ *   returns its standard output, which is also kept in `scratch` under the name. A step that has finished on this core
+ *   and commit is not repeated. A step that fails has finished too if its output matches `result`.
  *
  * @typedef {object} Piece
  * @property {string} name
@@ -63,8 +66,8 @@ then [compared each run with the TLA+ specification](../spec/README.md#traces). 
 specification allows that step, with the same result.`,
   boards: `Each seed runs five simulated boards under WAMR. A simulated operator adds and removes boards, and deploys new
 versions of the state machine, while the power and the network fail. [Testing](../internals/testing.md#the-boards-world)
-lists the rules that are checked, and what the simulator leaves out. **The first line of the output is the result.** The
-lists below it count how often each fault or rare situation occurred in all runs together.
+lists the rules that are checked, and what the simulator leaves out. **The line that begins with "Seeds" is the result.**
+The lists below it count how often each fault or rare situation occurred in all runs together.
 An *aimed* power cut strikes during the named write.`,
 };
 
@@ -79,6 +82,28 @@ const TRACES = [
   "--seed 38 --nodes 3 --steps 600 --faults partition,durability,snapshot,batch,transfer",
   "--seed 39 --nodes 3 --steps 400 --faults all",
 ];
+
+/**
+ * Runs the mutants of the core or of the hosts. An interrupted run continues with those that it has not caught.
+ * @param {"core" | "host"} kind
+ * @returns {Piece["produce"]}
+ */
+function mutantsOf(kind) {
+  return async ({ jobs, run, scratch }) => {
+    const flags = `--${kind} --json --jobs ${jobs} --resume ${scratch}/${kind}-mutants.jsonl`.split(" ");
+    return summarizeMutants(JSON.parse(await run(`${kind}-mutants`, [MUTANTS, ...flags], /"survivors"/)));
+  };
+}
+
+/** @param {string} output that of `npm run sim:boards` */
+export function summarizeBoards(output) {
+  const failures = [...output.matchAll(/^Seed (\d+) (.+?)\. Repeat it/gm)];
+  const table = tableOfFailures(
+    "seed",
+    failures.map(([, seed = "", verb]) => [seed, `The run ${verb}; see the output`]),
+  );
+  return [ABOUT.boards, table, block(output)].filter((paragraph) => paragraph !== "").join("\n\n");
+}
 
 /** @type {readonly Piece[]} */
 export const PIECES = [
@@ -96,7 +121,7 @@ export const PIECES = [
     name: "mutants",
     title: "The mutants of the core",
     isOfCore: true,
-    produce: async ({ jobs, run }) => summarizeMutants(await run("mutants", [MUTANTS, "--core", "--jobs", jobs])),
+    produce: mutantsOf("core"),
   },
   {
     name: "model-check",
@@ -132,29 +157,26 @@ export const PIECES = [
     name: "replicas",
     title: "A campaign of replicas",
     isOfCore: false,
-    produce: async ({ jobs, run, scratch, seeds }) => {
-      const { runs, seed = "1", minutes = runs === undefined ? 60 / Number(jobs) : DAY_MINUTES } = seeds;
-      const extent = `--seed ${seed} --minutes ${minutes}${runs === undefined ? "" : ` --runs ${runs}`}`;
+    produce: async ({ jobs, run, runs = REPLICA_RUNS, scratch, seed }) => {
+      const extent = `--seed ${seed} --minutes ${DAY_MINUTES} --runs ${runs}`;
       const flags = `--host --replicas --campaign ${extent} --json --jobs ${jobs} --out ${scratch}/failures`.split(" ");
-      const name = `replicas${extent.replaceAll(" ", "")}`;
-      return summarizeReplicas(JSON.parse(await run(name, [CLI, "sim", ...flags], true)));
+      return summarizeReplicas(JSON.parse(await run(`replicas-${runs}`, [CLI, "sim", ...flags], /"failures"/)));
     },
   },
   {
     name: "boards",
     title: "A campaign of boards",
     isOfCore: false,
-    produce: async ({ jobs, run, seeds: { seed = "1", runs, minutes } }) => {
-      const extent = runs === undefined ? `--minutes ${minutes ?? 30 / Number(jobs)}` : `--runs ${runs}`;
-      const flags = `--seed ${seed} ${extent} --jobs ${jobs}`.split(" ");
-      return `${ABOUT.boards}\n\n${block(await run("boards", ["host/tools/run.mjs", "sim-boards", ...flags]))}`;
+    produce: async ({ jobs, run, runs = BOARD_RUNS, seed }) => {
+      const flags = `sim-boards --seed ${seed} --runs ${runs} --jobs ${jobs}`.split(" ");
+      return summarizeBoards(await run(`boards-${runs}`, ["host/tools/run.mjs", ...flags], /^Seeds /m));
     },
   },
   {
     name: "host-mutants",
     title: "The mutants of the hosts",
     isOfCore: false,
-    produce: async ({ jobs, run }) => summarizeMutants(await run("host-mutants", [MUTANTS, "--host", "--jobs", jobs])),
+    produce: mutantsOf("host"),
   },
 ];
 

@@ -8,6 +8,7 @@ import { cpus, loadavg } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { progress } from "../process.mjs";
+import { firstSeedOf } from "./first-pass.mjs";
 import { builtCore, coreRow, DIRECTORY, fileOf, ROOT } from "./pieces.mjs";
 
 /** @param {string[]} args */
@@ -15,54 +16,72 @@ function git(...args) {
   return execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim();
 }
 
-/** A command of the evidence failed. */
-class StepError extends Error {
-  output = "";
+/** The release that the checkout is, or the last one before it. */
+function releaseOfSources() {
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  const isLater = /^## Unreleased$/m.test(readFileSync(join(ROOT, "CHANGELOG.md"), "utf8"));
+  return `${isLater ? "after " : ""}release ${version}`;
 }
 
+/** A command of the evidence ended without a result. */
+class StepError extends Error {}
+
 /**
+ * Runs a command, and keeps its standard output: in `file` if it has succeeded, and else in that name with ".failed".
  * @param {string[]} args
- * @param {string} file where the standard output is kept; that of a failure gets another extension
+ * @param {string} file
+ * @param {RegExp | undefined} result matches the output of a command that has failed, but came to its end
  */
-async function runStep(args, file) {
+async function runStep(args, file, result) {
   progress(`node ${args.join(" ")}`);
   const child = spawn(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "pipe", "inherit"] });
   const [output, [status]] = await Promise.all([text(child.stdout), once(child, "close")]);
   const kept = status === 0 ? file : `${file}.failed`;
   writeFileSync(kept, output);
-  if (status === 0) return output;
-  throw Object.assign(new StepError(`that ended with exit status ${status}; its output is in ${kept}`), { output });
+  if (status === 0 || result?.test(output)) return output;
+  throw new StepError(`that ended with exit status ${status}; its output is in ${kept}`);
+}
+
+/**
+ * The output of a command that has come to its end before. A failure counts too: a report is a first pass.
+ * @param {string} file
+ * @param {RegExp | undefined} result
+ */
+function keptOutput(file, result) {
+  if (existsSync(file)) return readFileSync(file, "utf8");
+  const failed = existsSync(`${file}.failed`) ? readFileSync(`${file}.failed`, "utf8") : "";
+  return result?.test(failed) ? failed : undefined;
 }
 
 /**
  * @param {import("./pieces.mjs").Piece} piece
  * @param {string} core
  * @param {string} jobs
- * @param {import("./pieces.mjs").Production["seeds"]} seeds
+ * @param {string | undefined} runs
  * @returns {Promise<boolean>} whether all commands have succeeded
  */
-export async function produce(piece, core, jobs, seeds) {
+export async function produce(piece, core, jobs, runs) {
   const commit = git("rev-parse", "--short", "HEAD");
   const isClean = git("status", "--porcelain", "--", ".", `:!${DIRECTORY}`) === "";
-  const scratch = `build/evidence/${core.slice(0, 12)}-${commit}`;
+  // Nothing identifies uncommitted changes, so a run on them is never continued.
+  const scratch = `build/evidence/${core.slice(0, 12)}-${isClean ? commit : "changed"}`;
+  if (!isClean) await rm(join(ROOT, scratch), { recursive: true, force: true });
   mkdirSync(join(ROOT, scratch), { recursive: true });
+  const seed = firstSeedOf(git("rev-parse", "HEAD"));
   /** @type {string[]} */
   const commands = [];
   let hasPassed = true;
   /** @type {import("./pieces.mjs").Production["run"]} */
-  const run = async (name, args, reportsFailures = false) => {
+  const run = async (name, args, result) => {
     const file = join(ROOT, scratch, `${name}.out`);
     commands.push(`node ${args.join(" ")}`);
-    if (isClean && existsSync(file)) return readFileSync(file, "utf8");
-    return runStep(args, file).catch((error) => {
-      if (!reportsFailures || !(error instanceof StepError) || !error.output.includes('"failures"')) throw error;
-      hasPassed = false;
-      return error.output;
-    });
+    const output = keptOutput(file, result) ?? (await runStep(args, file, result));
+    hasPassed &&= existsSync(file);
+    return output;
   };
   let body;
   try {
-    body = await piece.produce({ jobs, run, scratch, seeds });
+    body = await piece.produce({ jobs, run, runs, scratch, seed });
     if (builtCore() !== core) throw new StepError("the core was built again meanwhile: use a separate checkout");
   } catch (error) {
     if (!(error instanceof StepError)) throw error;
@@ -76,7 +95,8 @@ export async function produce(piece, core, jobs, seeds) {
     "| | |",
     "|---|---|",
     coreRow(core),
-    `| sources | commit \`${commit}\`${isClean ? "" : ", with changes"} |`,
+    `| sources | ${releaseOfSources()}, commit \`${commit}\`${isClean ? "" : ", with changes"} |`,
+    `| date | ${new Date().toISOString().slice(0, 10)} |`,
     `| computer | ${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${load}, Node ${process.versions.node} |`,
     "",
     body.trimEnd(),

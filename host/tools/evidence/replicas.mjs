@@ -1,5 +1,7 @@
 /** Turns the result of a campaign of replicas into a summary: its failures, its limits, and what it has not reached. */
 
+import { tableOfFailures } from "./first-pass.mjs";
+
 const SIMULATORS = "../reference/simulators.md";
 const GUARANTEES = "../reference/guarantees.md#rare-exceptions-for-replicas";
 const LIMIT = "limit: ";
@@ -20,7 +22,7 @@ const LIMIT = "limit: ";
 /** @param {number} value */
 const count = (value) => Math.round(value).toLocaleString("en");
 /** @param {string} text */
-const firstLine = (text) => text.split("\n")[0];
+const firstLine = (text) => text.split("\n")[0] ?? "";
 
 /** @param {Result} result */
 export function summarizeReplicas(result) {
@@ -29,17 +31,16 @@ export function summarizeReplicas(result) {
     .filter(([name]) => name.startsWith(LIMIT))
     .sort(([, one], [, other]) => other - one)
     .map(([name, times]) => `| ${name.slice(LIMIT.length)} | ${count(times)} |`);
-  const problems = [
-    ...failures.map((each) => `- Seed ${each.seed} breaks \`${each.rule}\`: ${firstLine(each.detail)}`),
-    ...troubles.map((trouble) => `- ${firstLine(trouble)}`),
-  ];
   const paragraphs = [
     `**${count(failures.length)} of ${count(runs)} runs broke [a rule](${SIMULATORS}#replicas).** ` +
       `Each run simulates a cluster of replicas under random faults, and the seeds begin at ${seed}. The runs made ` +
       `${count(operations)} calls in ${count(virtualMs / 60_000)} minutes of virtual time, and ` +
       `${count(probes["runs of SQLite"] ?? 0)} runs used SQLite. Once the faults had stopped, the slowest cluster ` +
       `needed ${count(slowestRecovery)} election timeouts to finish the operator's tasks and recover.`,
-    problems.join("\n"),
+    tableOfFailures("seed", [
+      ...failures.map((each) => /** @type {const} */ ([each.seed, `\`${each.rule}\`: ${firstLine(each.detail)}`])),
+      ...troubles.map((trouble) => /** @type {const} */ (["", firstLine(trouble)])),
+    ]),
     missed.length > 0 ? `No run reached these rare paths: ${missed.join("; ")}.` : "",
     "## Limits",
     `The simulator [leaves some things out](${SIMULATORS}#what-the-simulator-leaves-out). ` +
