@@ -27,8 +27,8 @@ export class Plan {
   maxMessage: u32;
   /** Messages with entries that may be in flight to one follower: 1 to 1024. */
   inflightMessages: u32;
-  /** Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to 2^30. Above
-   * what the smallest follower's window takes, entries are sent in vain and again. */
+  /** Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to 2^30. Stay
+   * within the smallest follower's window, or entries are resent. */
   inflightBytes: u32;
   /** Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
   uncommittedBytes: u32;

@@ -102,7 +102,17 @@ export function returnCredit(n: Node, peer: Peer, mark: u32, flight: u32, length
   adaptCredit(n, peer, low(min(n.now - peer.timedSince, <u64>PlanLimit.TIME)), carried, length);
 }
 
-/** The link carried `bytes` in `took` ms. */
+/**
+ * Scales the limits to the link, which has just carried `bytes` in `took` ms. Each limit is that rate, `bytes / took`,
+ * multiplied by a time. All times have 1 ms added, because a local link can take 0 ms.
+ *
+ *     capacity       rate * target. It stays within the bytes that were carried, or a quarter more after a late message
+ *     messageBytes   an eighth of rate * target, so that several messages are in flight
+ *     burst          rate * queue, divided among the followers. `queue` is the target less the lone round trip
+ *     whole          the queue's share of the capacity: the largest burst, for a follower that has the uplink to itself
+ *
+ * `length` is the size of a typical message. The capacity grows by that much if one more message would still be punctual.
+ */
 function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): void {
   const plan = planOf(n);
   const wasDrained = peer.untilDrain == 0;

@@ -1080,7 +1080,7 @@ typedef struct metalraft_plan {
   uint32_t inflight_messages;
   /*
    * Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to
-   * 2^30. Above what the smallest follower's window takes, entries are sent in vain and again.
+   * 2^30. Stay within the smallest follower's window, or entries are resent.
    */
   uint32_t inflight_bytes;
   /* Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */

@@ -947,7 +947,7 @@ export const Plan = {
   inflightMessages: 32,
   /**
    * u32. Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up
-   * to 2^30. Above what the smallest follower's window takes, entries are sent in vain and again.
+   * to 2^30. Stay within the smallest follower's window, or entries are resent.
    */
   inflightBytes: 36,
   /** u32. Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
