@@ -11,6 +11,7 @@ import {
   holderOf,
   holdersIn,
   makeCertificates,
+  warnOfOtherAuthority,
 } from "../certs/certs-directory.js";
 import { nodeId, wholeNumber } from "../flags/flags.js";
 import { say, sayJson, tell } from "../process/output.js";
@@ -104,6 +105,7 @@ function runCerts({ client, days, directory, json, node: named = [], nodes }: Ce
     clients: clients.filter((name) => client !== undefined || !isKept(name)),
     days,
   });
+  warnOfOtherAuthority(directory, { nodes: [...there.nodes, ...wanted], clients: [...there.clients, ...clients] });
   if (json === true) sayJson({ files });
   else for (const file of files) say(file);
 }

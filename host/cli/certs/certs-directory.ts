@@ -8,7 +8,7 @@
  *   datagrams.key                with which a cluster over UDP encrypts, the same for all of it
  */
 
-import { randomBytes, type X509Certificate } from "node:crypto";
+import { createPublicKey, randomBytes, type X509Certificate } from "node:crypto";
 import { chmodSync, chownSync, existsSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { removeTree } from "../../base/file-tree.js";
@@ -116,6 +116,17 @@ export function certificateOf(directory: string, holder: string): X509Certificat
     return certificatesIn(readTextFile(filesOf(directory, holder).cert))[0];
   } catch {
     return undefined;
+  }
+}
+
+/** Warns of each holder whose certificate the authority's present key has not signed. */
+export function warnOfOtherAuthority(directory: string, { clients, nodes }: Holders): void {
+  const { ca, key } = filesOf(directory, AUTHORITY);
+  const publicKey = createPublicKey(keyIn(key, readTextFile(key)));
+  const hint = `It works only while ${ca} contains that authority: name it with --node or --client to renew it`;
+  for (const holder of new Set([...nodes.map(({ id }) => holderOf(id)), ...clients])) {
+    if (certificateOf(directory, holder)?.verify(publicKey) === false)
+      tell(`warning: ${holder}.pem is still signed by another authority. ${hint}`);
   }
 }
 

@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isatty } from "node:tty";
 import { codeOf } from "../../base/fs-errors.js";
 import { Job } from "./job.js";
 import { tell, UsageError } from "./output.js";
@@ -51,7 +52,8 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   const job = new Job(root, `${mark}=${env[mark]}`);
   let isInterrupted = false;
   const passOn = (signal: NodeJS.Signals) => {
-    const isKey = process.stdin.isTTY && KEYS.includes(signal);
+    // Reading `process.stdin` would make a pipe non-blocking, for the program too.
+    const isKey = isatty(0) && KEYS.includes(signal);
     isInterrupted ||= STOPS.includes(signal);
     // Any of these signals may kill the program, and some of its processes can only be found while it is their parent.
     job.scan();
@@ -61,7 +63,9 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   for (const signal of SIGNALS) process.on(signal, passOn);
   const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
   const ended = new Promise<number>((resolve, reject) => {
-    child.once("error", (error) => {
+    child.on("error", (error) => {
+      // The program has started, so a signal has failed, as it does for another user's process. The program runs on.
+      if (child.pid !== undefined) return tell(`cannot signal ${program}, so waiting for it to end: ${error.message}`);
       const isMissing = codeOf(error) === "ENOENT";
       const reason = isMissing ? "there is no such program" : error.message;
       reject(new UsageError(`cannot run ${program}: ${reason}`, isMissing ? "no program" : "failed"));

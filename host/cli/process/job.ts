@@ -2,6 +2,9 @@
  * A job is a program together with all processes that it starts. A process group of its own would make them easy to
  * signal, but Node can only create one together with a new session. That would cut the job off from the terminal, and
  * from a supervisor that kills our group. So the job's processes are looked up in the table of processes.
+ *
+ * A process that starts a session of its own is a daemon: it leaves the job, together with its descendants. Only the
+ * program itself is part of the job in any session.
  */
 
 import { listProcesses } from "./process-table.js";
@@ -25,12 +28,13 @@ export class Job {
   scan(): Set<number> {
     const all = listProcesses();
     const session = all.find(({ pid }) => pid === process.pid)?.session;
-    const found = all.filter(
+    const steps = all.filter(({ leadsSession }) => !leadsSession);
+    const found = steps.filter(
       (each) => this.#known.has(each.identity) || (each.session === session && each.environment().includes(this.mark)),
     );
     const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
     // The loop also visits the pids that it adds.
-    for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
+    for (const ancestor of pids) for (const { parent, pid } of steps) if (parent === ancestor) pids.add(pid);
     for (const { identity, pid } of all) if (pids.has(pid)) this.#known.add(identity);
     return pids;
   }

@@ -10,6 +10,8 @@ export interface ProcessEntry {
   readonly identity: string;
   /** Its session on Linux. The `ps` of macOS shows none, so there it is the process group. */
   readonly session: string;
+  /** Whether it has started a session of its own, as a daemon does. */
+  readonly leadsSession: boolean;
   /** Returns a text that contains its variables, unless it belongs to another user. */
   environment(): string;
 }
@@ -22,9 +24,10 @@ export function listProcesses(platform = process.platform): ProcessEntry[] {
   if (platform === "linux" || platform === "win32") return [];
   const args = ["axeww", "-o", "pid=,ppid=,pgid=,stat=,lstart=,command="];
   const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });
-  const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(.{24})(.*)/gm);
-  return [...rows].map(([, pid, parent, session = "", start, rest = ""]) => {
-    return { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session, environment: () => rest };
+  const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +(\d+) +([^Z ]\S*) +(.{24})(.*)/gm);
+  return [...rows].map(([, pid, parent, session = "", state = "", start, rest = ""]) => {
+    const ids = { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session };
+    return { ...ids, leadsSession: state.includes("s"), environment: () => rest };
   });
 }
 
@@ -46,6 +49,6 @@ function fromProc(pid: string): ProcessEntry[] {
     .replace(/^.*\) /s, "")
     .split(" ");
   if (session === undefined || state === "Z") return [];
-  const environment = () => read("environ");
-  return [{ pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session, environment }];
+  const ids = { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session };
+  return [{ ...ids, leadsSession: session === pid, environment: () => read("environ") }];
 }

@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -56,10 +56,11 @@ describe.skipIf(isWindows)("the job of a lock", () => {
   const step = (setup = "") => `sh -c '${setup} echo step $$; exec sleep 600'`;
   const isRunning = (pid: number) => listProcesses().some((each) => each.pid === pid);
 
-  async function hold(script: string, ttl = 9) {
+  async function hold(script: string, ttl = 9, wrapper: readonly string[] = []) {
     const url = await serverUrl();
     const flags = ["--ttl", `${ttl}`, "--node", url];
-    const lock = spawn(process.execPath, [MAIN, "lock", "job", ...flags, "--", "sh", "-c", script], { detached: true });
+    const [program = "", ...args] = [...wrapper, process.execPath, MAIN, "lock", "job", ...flags];
+    const lock = spawn(program, [...args, "--", "sh", "-c", script], { detached: true });
     onTestFinished(() => void lock.kill());
     const ended = once(lock, "exit");
     const [line] = await once(lock.stdout, "data");
@@ -100,6 +101,63 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     expect(isRunning(pid)).toBe(true);
   });
 
+  describe.runIf(process.platform === "linux")("with sessions", () => {
+    test.each([
+      ["a daemon", "SIGTERM", step()],
+      ["a daemon", "the loss of the lock", step()],
+      ["a daemon's worker", "SIGTERM", `sh -c 'sleep 600 & echo worker $!; wait'`],
+    ])("%s is left alone after %s", async (_, cause, daemon) => {
+      const { ended, lock, pid, revoke } = await hold(`setsid ${daemon} & wait`, 3);
+      await (cause === "SIGTERM" ? lock.kill() : revoke());
+      await ended;
+      expect(isRunning(pid)).toBe(true);
+    });
+
+    test("a step that becomes a daemon after an earlier signal is left alone", async () => {
+      const late = `sh -c 'echo step $$; read line <&3; exec setsid sh -c "echo detached; exec sleep 600"'`;
+      const { ended, lock, pid } = await hold(`exec 3<&0; trap 'echo reloaded' USR2; ${late} & wait; wait`, 3);
+      lock.kill("SIGUSR2");
+      await once(lock.stdout, "data");
+      lock.stdin.write("\n");
+      await once(lock.stdout, "data");
+      lock.kill();
+      await ended;
+      expect(isRunning(pid)).toBe(true);
+    });
+
+    test("a script that has a session of its own is ended with its step", async () => {
+      const { ended, lock, pid } = await hold(`exec setsid sh -c 'sleep 600 & echo step $!; wait'`, 3);
+      lock.kill();
+      await ended;
+      expect(isRunning(pid)).toBe(false);
+    });
+  });
+
+  const withoutRightToKill = ["--bounding-set", "-kill", "--inh-caps", "-kill"];
+  const asNobody = ["setpriv", "--reuid", "65534"];
+  const canChangeUser = spawnSync("setpriv", [...withoutRightToKill, ...asNobody, "true"]).status === 0;
+
+  test.runIf(canChangeUser)("keeps the lock if it belongs to a user who cannot be signalled", async () => {
+    const script = `exec ${asNobody.join(" ")} sh -c 'echo step $$; read line; exit 7'`;
+    const { ended, leases, lock } = await hold(script, 9, ["setpriv", ...withoutRightToKill]);
+    for (const signal of ["SIGTERM", "SIGHUP"] as const) {
+      lock.kill(signal);
+      expect(String(await once(lock.stderr, "data"))).toContain("cannot signal sh");
+    }
+    expect(await leases()).toHaveLength(1);
+    lock.stdin.end();
+    expect(await ended).toEqual([7, null]);
+  });
+
+  test.runIf(process.platform === "linux")("a signal does not make its input non-blocking", async () => {
+    const { lock, pid } = await hold(`trap 'echo reloaded' USR2; echo script $$; while :; do sleep 0.1; done`);
+    const inputFlags = () => /^flags:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/fdinfo/0`, "utf8"))?.[1];
+    const before = inputFlags();
+    lock.kill("SIGUSR2");
+    await once(lock.stdout, "data");
+    expect(inputFlags()).toBe(String(before));
+  });
+
   test("a step's cleanup gets no second signal after its whole group has had one", async () => {
     const cleanup = "process.once('SIGTERM', () => setTimeout(() => console.log('clean') ?? process.exit(), 500))";
     const program = `${cleanup}; console.log('step ' + process.pid); setInterval(() => {}, 1000)`;
@@ -130,11 +188,13 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     expect(isRunning(pid)).toBe(true);
   });
 
-  test.runIf(spawnSync("/bin/ps").status === 0)("is also found with ps, as on macOS", () => {
-    const child = spawn(process.execPath, ["-e", "setTimeout(() => {}, 60000)"], { env: { MARK: "job/1" } });
+  const hasPs = spawnSync("/bin/ps").status === 0;
+
+  test.runIf(hasPs).each([false, true])("is also found with ps, as on macOS (detached: %s)", (detached) => {
+    const child = spawn(process.execPath, ["-e", "setTimeout(() => {}, 60000)"], { detached, env: { MARK: "job/1" } });
     onTestFinished(() => void child.kill());
     const found = listProcesses("darwin").find(({ pid }) => pid === child.pid);
-    expect(found?.parent).toBe(process.pid);
+    expect(found).toMatchObject({ parent: process.pid, leadsSession: detached });
     expect(found?.environment()).toContain("MARK=job/1");
   });
 });
@@ -167,6 +227,22 @@ describe("certs changes only what it names", () => {
     rmSync(join(directory, "ca-key.pem"));
     const { stdout } = await writtenBy(["certs", "--directory", directory, "--nodes", "3", "--days", "7"], 0);
     expect(stdout).toContain("client.pem");
+  });
+
+  test.each([
+    ["added", "--nodes 2 --days 90", "client"],
+    ["added", "--client intern --days 7", "client node-1 node-2"],
+    ["added", "--node 1=a", "node-2"],
+    ["added", "--days 90", ""],
+    ["substituted", "--nodes 2 --days 90", "client"],
+  ])("after another authority was %s, %s warns of: %s", async (how, line, left) => {
+    const [directory, next] = [temporaryDirectory(), temporaryDirectory()];
+    for (const each of [directory, next]) await writtenBy(["certs", "--directory", each, "--nodes", "2"], 0);
+    (how === "added" ? appendFileSync : writeFileSync)(join(directory, "ca.pem"), readFileSync(join(next, "ca.pem")));
+    copyFileSync(join(next, "ca-key.pem"), join(directory, "ca-key.pem"));
+    const { stderr } = await writtenBy(["certs", "--directory", directory, ...line.split(" ")], 0);
+    const named = [...stderr.matchAll(/(\S+)\.pem is still signed by another authority/g)].map(([, holder]) => holder);
+    expect(named.sort().join(" ")).toBe(left);
   });
 
   test("a new directory gets all certificates, and a renewal without --days warns", async () => {
