@@ -27,6 +27,7 @@ const MIN_MISSES = 5;
 const SEARCH_SHARE = 1 / 4;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
+const REDIRECT_HINT = "the option fetch cannot follow a redirect on this Node: give connect the final URL";
 /** A longer `Retry-After` is cut to this, which leaves a call further attempts within its default time limit. */
 const MAX_RETRY_AFTER_MS = 10_000;
 
@@ -134,6 +135,28 @@ export interface RequestListener {
   onRetryAfter(ms: number): void;
 }
 
+/**
+ * Whether `fetch` has got status 307 or 308, and could not send the body again. On Node 20 and 22, the first request
+ * uses up a Uint8Array, but not a Blob. The error has no code.
+ */
+function isFailedRedirect(error: unknown): boolean {
+  return /^TypeError: .*detached ArrayBuffer/.test(String(Object(error).cause));
+}
+
+/** Calls the current global `fetch`. It gets a Blob only once it has needed one, since a test's mock expects bytes. */
+export function globalFetch(): Fetch {
+  let fetchThatNeedsBlobs: unknown;
+  return async (url, init) => {
+    try {
+      if (fetch !== fetchThatNeedsBlobs) return await fetch(url, init);
+    } catch (error) {
+      if (!isFailedRedirect(error)) throw error;
+      fetchThatNeedsBlobs = fetch;
+    }
+    return fetch(url, { ...init, body: new Blob([init.body]) });
+  };
+}
+
 /** Sends one request to one member, and resolves with its reply or failure. Never rejects. */
 export async function sendRequest(
   endpoints: Endpoints,
@@ -169,6 +192,7 @@ export async function sendRequest(
     if ("error" in reply) listener?.onRetryAfter(retryAfterOf(response, reply, runtime.timeOfDay()));
     return reply;
   } catch (error) {
+    if (isFailedRedirect(error)) return { status: 503, error: "unreachable", message: REDIRECT_HINT, definite: true };
     const { code = "", message } = Object((error as Error | undefined)?.cause ?? error) as {
       code?: string;
       message?: string;

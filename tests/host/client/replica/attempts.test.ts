@@ -189,16 +189,34 @@ describe("a command's error", () => {
     ["Node", "OutcomeUnknownError", [LOST, REUSED]],
     ["document", "OutcomeUnknownError", [BUSY]],
     ["Deno", "OutcomeUnknownError", [BUSY]],
+    ["Bun 1.2.23", "OutcomeUnknownError", [BUSY]],
+    ["Bun 1.3.9", "OutcomeUnknownError", [BUSY]],
+    ["Bun 1.3.13", "OutcomeUnknownError", [BUSY]],
+    ["Bun 1.3.14", "NotAppliedError", [BUSY]],
+    ["Bun 1.10.0", "NotAppliedError", [BUSY]],
     ["importScripts", "OutcomeUnknownError", [BUSY, BAD_INPUT]],
     ["document", "InputError", [BAD_INPUT]],
-  ])("with %s is %s (%#)", async (global, name, failures) => {
-    if (global !== "Node") vi.stubGlobal(global, {});
+  ])("with %s is %s (%#)", async (runtime, name, failures) => {
+    const [global = "", version] = runtime.split(" ");
+    if (global !== "Node") vi.stubGlobal(global, { version });
     onTestFinished(() => void vi.unstubAllGlobals());
     const replies = [{ result: 1 }, ...failures];
     const { client } = scriptedClient((request) => request.reply(replies.shift() ?? BUSY));
     const [error] = await Promise.all([outcomeOf(client.commands.add(1, { key: "k" })), pass(31_000)]);
     expect(error).toMatchObject({ name });
     expect(String(error).includes("new key")).toBe(name === "KeyReusedError");
+  });
+
+  it.each([
+    ["Cannot perform ArrayBuffer.prototype.slice on a detached ArrayBuffer", "NotAppliedError", "the final URL"],
+    ["other side closed", "OutcomeUnknownError", "other side closed"],
+  ])("after the application's fetch has failed with '%s' is %s", async (reason, name, hint) => {
+    const { client } = scriptedClient((request) => {
+      if (request.url.endsWith("sessions")) request.reply({ result: 1 });
+      else request.fail(new TypeError("fetch failed", { cause: new TypeError(reason) }));
+    });
+    const [error] = await Promise.all([outcomeOf(client.commands.add(1)), pass(31_000)]);
+    expect(error).toMatchObject({ name, message: expect.stringContaining(hint) });
   });
 });
 

@@ -1,5 +1,8 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { build } from "esbuild";
-import { describe, expect, expectTypeOf, it, onTestFinished } from "vitest";
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import {
   type ClientOptions,
   connect,
@@ -134,5 +137,39 @@ describe("a client", () => {
       metafile: true,
     });
     expect(Object.keys(metafile.inputs).filter((file) => /\/core|raft-node/.test(file))).toEqual([]);
+  });
+});
+
+describe("a redirect", () => {
+  async function redirecting(status: number, target: string): Promise<string> {
+    const proxy = createServer((request, response) => {
+      request.resume().on("end", () => response.writeHead(status, { location: target + request.url }).end());
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => proxy.close().closeAllConnections());
+    return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  }
+
+  it.each([307, 308])("with status %d is followed by commands, queries and live queries", async (status) => {
+    const url = await redirecting(status, (await serve()).url);
+    const { commands } = open(url);
+    const large = "x".repeat(300_000);
+    expect(await commands.add(2)).toBe(2);
+    expect(await commands.echo(large)).toBe(large);
+    expect(await open(url).queries.count(2)).toBe(4);
+    expect((await open(url).watch.count(3).next()).value).toBe(6);
+  });
+
+  it("does not change the body that the application's fetch, or a test's global one, gets", async () => {
+    const { url } = await serve();
+    const moved = open(await redirecting(308, url));
+    await moved.commands.add(1);
+    const spy = vi.fn<Fetch>(fetch);
+    vi.stubGlobal("fetch", spy);
+    onTestFinished(() => void vi.unstubAllGlobals());
+    for (const client of [open(url), open(url, { fetch: spy })]) await client.commands.add(1);
+    spy.mockImplementationOnce(async () => new Response(null, { status: 403 }));
+    await expect(moved.commands.add(1)).rejects.toMatchObject({ status: 403 });
+    expect(spy.mock.calls.map(([, { body }]) => ArrayBuffer.isView(body))).toEqual(Array(5).fill(true));
   });
 });
