@@ -181,6 +181,7 @@ export class Attempts {
     return Math.min(this.#grownLimit, awaited, MAX_REQUEST_MS);
   }
 
+  /** With one URL, an upload keeps its extra time only while it slows the probes. Otherwise, it is sent again. */
   #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
     const mayBeBalanced = this.endpoints.urls.length === 1;
     // Some slow links have no queue, and so look idle. Their uploads complete because this limit grows.
@@ -194,6 +195,8 @@ export class Attempts {
   /**
    * An application's own `fetch` may have a single connection, so that a silent attempt blocks its retries. That looks
    * just like a slow response. So the attempt is closed only if nothing has arrived when its calls are about to fail.
+   * That loses a response which was about to begin, so it is done only if a retry can finish in the time that is left:
+   * the body is small, and an earlier response was quick.
    * @returns a function that cancels this
    */
   #yieldAtLast({ body, onEvents, timeout }: AttemptRequest, attempt: Attempt): (() => void) | undefined {
