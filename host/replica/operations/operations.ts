@@ -72,9 +72,12 @@ export class Operations {
     return this.guards.agreement.skipped;
   }
 
-  /** Whether the cluster runs this member's own bundle or version. */
+  /**
+   * Whether the cluster is known to run this member's own bundle or version. During a replay, an earlier release is
+   * active, and after a rollback that may be this very release.
+   */
   get isReleaseActive(): boolean {
-    return this.guards.upgrades.isOwnActive;
+    return this.context.phases.hasReached("caught up") && this.guards.upgrades.isOwnActive;
   }
 
   /** By kind, the number of notices since the start. */

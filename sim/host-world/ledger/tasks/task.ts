@@ -1,10 +1,12 @@
 /** One task of the operator, and the means that all tasks share. Members may come, go and crash at any of its waits. */
 
 import { succeeds } from "../../../../host/base/runtime.js";
+import { UsageError } from "../../../../host/base/usage-error.js";
+import { checkRollout } from "../../../../host/cli/admin/rollout.js";
 import type { Rng } from "../../kernel/rng.js";
 import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
-import type { LedgerCode } from "../machine.js";
+import { digestOf, type LedgerCode } from "../machine.js";
 import { SNAPSHOT_FAULTS } from "../settings.js";
 
 /** The ms between two checks of a condition that the operator waits for. */
@@ -93,8 +95,22 @@ export class Task {
   /** Rolls a release out, and waits until it is active. */
   async deploy(code: LedgerCode): Promise<void> {
     const { world } = this;
-    const isActive = ({ running, up }: LedgerHost) => running === code && up?.operations.isReleaseActive;
-    await this.rollOut(code, "the activation of its release", () => world.members.every(isActive));
+    await this.rollOut(code, "the activation of its release", () => isActive(code, world.members));
     world.code = code;
+  }
+}
+
+/** Whether a release is active on these members. `metalraft rollout` decides for a bundle, and the metric otherwise. */
+function isActive(code: LedgerCode, members: readonly LedgerHost[]): boolean {
+  const digest = digestOf(code);
+  if (members.some(({ running }) => running !== code)) return false;
+  if (digest === undefined) return members.every(({ up }) => up?.operations.isReleaseActive);
+  const programs = new Map(members.map(({ id, up }) => [id, up?.operations.admin["replicaView"]().program]));
+  try {
+    return checkRollout(digest, programs) === undefined;
+  } catch (error) {
+    // A migration that has failed for a passing reason is tried again.
+    if (error instanceof UsageError) return false;
+    throw error;
   }
 }

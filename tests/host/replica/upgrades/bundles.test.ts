@@ -2,6 +2,7 @@
 
 import { expect, it } from "vitest";
 import { defineMachine, type Machine } from "../../../../host/index.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { Bundled } from "./bundled.js";
 
 function list(bundle: string, version = 1): Machine {
@@ -29,6 +30,23 @@ it("a bundle runs once all members have it, also after a roll-out that was overt
   await cluster.command(1, "add");
   expect(await cluster.queryAll("all")).toEqual(["a,c,a", "a,c,a", "a,c,a"]);
   expect(cluster.told).not.toMatch(/differ|previous|activated bundle b/);
+});
+
+it("after a rollback, a member does not take its bundle for active because its replay begins with it", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.command(1, "add");
+  await cluster.settle(cluster.member(1).node.snapshot());
+  await cluster.roll(list("b"), 2, 3);
+  await cluster.crash(1);
+  await cluster.start(list("b"), 1);
+  await cluster.sleep(1000);
+  await cluster.crash(1, 2, 3);
+  const first = ((await cluster.start(list("a"), 1)) as unknown as RunningReplica).operations;
+  expect([first.activeBundle, first.isReleaseActive]).toEqual(["a", false]);
+  for (const id of [2, 3]) await cluster.start(list("a"), id);
+  await cluster.until(() => first.isReleaseActive);
+  expect(cluster.told).toContain("activated bundle a");
 });
 
 it("a new field without a new version is reported", async () => {
