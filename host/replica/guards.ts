@@ -253,7 +253,10 @@ export class ProgramGuards {
       resync: this.resync.order,
       hasResyncCopy: this.resync.hasCopy,
       // Unlike `sendsState`, this lets the operator choose an outlier, or a member that is copying, as the source of a resync.
-      canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
+      canSendState:
+        (this.previous.fault ?? this.stuck.fault) === undefined &&
+        !interpreter.versions.isMigratedEarly &&
+        !this.earlierPrograms.lacksState,
     };
   }
 }

@@ -38,6 +38,7 @@ export class EarlierPrograms {
   #state: State;
   /** This member's initial `#state` in this run, unless it is new. */
   readonly #stateOnReturn: "emptied" | "resumed";
+  #isTakingState = false;
   /** The snapshot for new members, with the time at which it was requested. */
   #joinSnapshot: "none" | { readonly since: number } | "ended" = "none";
 
@@ -63,6 +64,12 @@ export class EarlierPrograms {
   get fault(): string | undefined {
     if (this.#state !== "waiting") return undefined;
     return `member ${this.context.id} waits for a member that can send its state`;
+  }
+
+  /** Whether this member has yet to get its state from its peers. */
+  get lacksState(): boolean {
+    // A member that has caught up before may still be "new" here, because only its next entry ends that state.
+    return this.#isTakingState || (this.#state === "new" && this.context.record.facts.joinedAt === undefined);
   }
 
   /** Gets a peer's state or outcomes, if a replay needs them. Runs in the machine's queue, before the first entry. */
@@ -137,6 +144,7 @@ export class EarlierPrograms {
   async #takeState(): Promise<void> {
     const { heartbeat, interpreter, node, notices, runtime, signal } = this.context;
     const isNew = this.#state === "new";
+    this.#isTakingState = true;
     for (; isNew || !node.isLeader; await sleep(runtime, heartbeat, signal)) {
       if (signal.aborted) throw new StateNeededError("this member has no state yet", "start it again");
       const { isComplete } = peersToAsk(this.context);
@@ -151,6 +159,7 @@ export class EarlierPrograms {
         "If an activation waits for this member, remove it, and join again afterwards";
       if (!signal.aborted) notices.once({ kind: "state-needed", message: `${this.fault}: ${hint}` });
     }
+    this.#isTakingState = false;
     this.#enter(isNew ? "joined" : "resumed");
   }
 

@@ -117,14 +117,16 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
     number = await order(task, source, task.pickMember());
     return number > 0;
   });
+  const orderedProcess = source.up;
   if (random.oneIn(5)) source.stayDown(REQUEST_MS);
   // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
   const reorders = random.oneIn(2);
   // A source whose migration or replay has failed waits for the state of the members that wait for it.
   const isStuck = () => /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
-  // So does one that has just joined, and has no state yet.
-  const cannotSend = () => /previous|can send its state/.test(source.up?.unreadyReason ?? "");
-  const isUseless = () => (source.up ? cannotSend() : reorders || isStuck());
+  // A new member without a state is refused as the source, but a crash may take its copy after the order.
+  const hasLostCopy = () => source.up !== orderedProcess && source.up?.unreadyReason?.includes("can send its state");
+  const isWrong = () => source.up?.unreadyReason?.includes("previous");
+  const isUseless = () => (source.up ? isWrong() || hasLostCopy() : reorders || isStuck());
   // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
   const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
   const isDone = () => completedSource(world.members) !== undefined && !world.members.some(isUnheard);

@@ -89,6 +89,15 @@ describe("a new member with edited code does not replay the log", () => {
     expect([await cluster.linesOf(2), await cluster.linesOf(3)]).toEqual([["first"], ["first"]]);
   });
 
+  it("because a resync names it as the source", async () => {
+    const { cluster, source } = await joinInVain(true);
+    const resync = () => cluster.settle((cluster.member(1) as unknown as RunningReplica).operations.resync(2, 5000));
+    await expect(resync()).rejects.toThrow("member 2 cannot send its state, because it has none yet");
+    source.isBusy = false;
+    expect(await cluster.linesOf(2)).toEqual(["first"]);
+    expect(await resync()).toMatchObject({ number: 1, from: 2 });
+  });
+
   it("because the only member with a state leaves", async () => {
     const { cluster, source } = await joinInVain(false);
     await expect(cluster.settle(cluster.member(1).leave({ timeout: 1000 }))).rejects.toThrow("has copied its state");
@@ -132,6 +141,17 @@ it("the source of a resync leaves only when its state is copied", async () => {
   await cluster.settle((cluster.member(1) as unknown as RunningReplica).operations.resync(1, 5000));
   await cluster.settle(cluster.member(1).leave());
   expect(await cluster.linesOf(2)).toEqual(["of member 1"]);
+});
+
+it("a member that has joined can be the source of a resync while its restart waits for a leader", async () => {
+  const cluster = new Copies(1);
+  await cluster.found(cluster.shop());
+  await cluster.start(cluster.shop(), 2, { contact: 1 });
+  await cluster.linesOf(2);
+  await cluster.stop(2);
+  await cluster.stop(1);
+  const alone = (await cluster.start(cluster.shop(), 2, { contact: 1 })) as unknown as RunningReplica;
+  expect(await cluster.settle(alone.operations.resync(2, 5000))).toMatchObject({ from: 2, differing: [1] });
 });
 
 it("the only member without a wrong previous leaves only when its state is copied", async () => {
