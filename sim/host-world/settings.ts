@@ -17,6 +17,8 @@ export interface HostSettings extends NodeSettings, KvSettings {
   /** The number of events until faults stop. */
   readonly steps: number;
   readonly sabotage: Sabotage;
+  /** Whether only a majority is healed at first when faults stop. See kernel/bare-majority.ts. */
+  readonly hasBareMajority?: boolean | undefined;
   /** Makes the run a world of whole servers. By default, it is a world of nodes. */
   readonly servers?: ServerScenario | undefined;
   /** Makes the run a world of replicas. */

@@ -44,6 +44,8 @@ const ROT_FACTORS = [1, 3, 10];
 const EMFILE_RUNS = 5;
 /** One run in this many, of each kind of world, has slow links. */
 const SLOW_RUNS = 17;
+/** One run in this many, of each kind of world, heals only a majority at first. */
+const BARE_MAJORITY_RUNS = 2;
 /** One run of replicas in this many measures large transfers, which takes as long as ten others. */
 const TRANSFER_RUNS = 101;
 const KEYS = [1, 6, 6, 12];
@@ -68,7 +70,8 @@ export const SWARMS = {
 
 function withRareLimits(draw: (seed: number) => Partial<HostSettings>): typeof draw {
   return (seed) => {
-    const usual = draw(seed);
+    // The seed's own remainders already choose the kind of world and its tasks.
+    const usual = { ...draw(seed), hasBareMajority: new Random(seed ^ SALT).oneIn(BARE_MAJORITY_RUNS) };
     const { electionTimeout } = usual.capacity ?? HOST_CAPACITY;
     const drawn = seed % SLOW_RUNS === SLOW_RUNS - 1 ? { ...usual, line: drawLine(seed, electionTimeout) } : usual;
     return seed % EMFILE_RUNS === 0 ? { ...drawn, faults: new Map(drawn.faults).set("emfile", 1) } : drawn;

@@ -5,6 +5,7 @@ import type { HostRunResult } from "./run.js";
 
 /** Rare paths that every campaign of a few minutes must reach. If one no longer does, something is no longer tested. */
 export const HOST_PROBES: readonly string[] = [
+  "bare majorities that served",
   "torn tails cut off",
   "power failed over long writes",
   "nodes stopped by an error of the disk",
@@ -43,6 +44,7 @@ export const HOST_PROBES: readonly string[] = [
 
 /** The rare paths that every campaign of worlds of servers must reach. */
 const SERVER_PROBES: readonly string[] = [
+  "bare majorities that served",
   "servers stopped",
   "servers ended by an error of the disk",
   "connections to another cluster refused",
@@ -78,6 +80,7 @@ const SERVER_PROBES: readonly string[] = [
 
 /** The rare paths that every campaign of worlds of replicas must reach. */
 const REPLICA_PROBES: readonly string[] = [
+  "bare majorities that served",
   "emptied replicas refused",
   "mix-ups refused",
   "replicas recovered",

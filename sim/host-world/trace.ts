@@ -68,6 +68,7 @@ const settingsSchema = v.object({
   nodes: v.pipe(positive, v.maxValue(MAX_HOSTS)),
   steps: positive,
   faults: mix,
+  hasBareMajority: v.exactOptional(v.boolean()),
   clients: v.pipe(positive, v.maxValue(MAX_CLIENTS)),
   keys: v.pipe(positive, v.maxValue(MAX_KEYS)),
   servers: v.exactOptional(

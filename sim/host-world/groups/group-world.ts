@@ -7,6 +7,7 @@
 import type { CoreModule } from "../../../host/core/module.js";
 import type { RaftNode } from "../../../host/node/raft-node.js";
 import type { EntryPosition } from "../../../host/traits/machine.js";
+import { checkBareMajority, writeThroughLeader } from "../kernel/bare-majority.js";
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Script } from "../kernel/script.js";
@@ -59,6 +60,14 @@ export class GroupWorld extends World implements OperatedWorld {
   }
 
   async finish(): Promise<number | undefined> {
+    this.#clearSuspicion();
+    const isWell = await checkBareMajority(this, {
+      members: this.hosts,
+      isUnfit: ({ mayBeDamaged }) => mayBeDamaged,
+      write: ({ id }) => this.#writeToAllGroups(id),
+      findException: () => (this.#tasks.task?.includes("recovery") ? "a group is being recovered" : undefined),
+    });
+    if (!isWell) return undefined;
     this.calm();
     for (const host of this.hosts) host.spare();
     const begun = this.queue.now;
@@ -177,11 +186,22 @@ export class GroupWorld extends World implements OperatedWorld {
     while (this.isRunning && !(await this.#write(record))) await this.sleep(this.settings.capacity.heartbeat);
   }
 
-  /** Proposes a command to a group. Resolves with whether it was acknowledged. */
-  async #write(record: GroupRecord): Promise<boolean> {
+  async #writeToAllGroups(hostId: number): Promise<boolean> {
+    const writes = this.records.map((record) => {
+      const nodeOf = (id: number) => this.hosts[id - 1]?.node(record.group);
+      return writeThroughLeader(this, hostId, nodeOf, (id) => this.#propose(record, nodeOf(id)));
+    });
+    return (await Promise.all(writes)).every(Boolean);
+  }
+
+  #write(record: GroupRecord): Promise<boolean> {
     const nodes = this.hosts.map((host) => host.node(record.group));
     // A request wakes a quiescent follower whose leader is gone.
-    const node = this.leaderOf(record.group) ?? nodes[this.random.below(nodes.length)];
+    return this.#propose(record, this.leaderOf(record.group) ?? nodes[this.random.below(nodes.length)]);
+  }
+
+  /** Proposes a command at a group's node. Resolves with whether it was acknowledged. */
+  async #propose(record: GroupRecord, node: RaftNode<EntryPosition> | undefined): Promise<boolean> {
     if (node === undefined) return false;
     const command = new TextEncoder().encode(`${++this.#operations}`.padEnd(this.random.below(MAX_COMMAND_BYTES), "."));
     const outcome = await this.within(PATIENCE_MS, () => node.propose(command));

@@ -33,6 +33,8 @@ export class Network {
   readonly #stations = new Map<NodeId, Station>();
   /** Links that are cut, as "from>to". */
   readonly #cut = new Set<string>();
+  /** The nodes whose links in one direction stay cut when the network heals. */
+  readonly #lasting = { from: new Set<NodeId>(), to: new Set<NodeId>() };
   /** The addresses of the nodes that have moved. */
   readonly #moved = new Map<NodeId, string>();
   /** The lines that were used, by "from>to". */
@@ -99,11 +101,30 @@ export class Network {
     this.#cut.clear();
   }
 
+  /** Cuts all links from a node or to it, until {@link endLastingCuts}. */
+  keepCut(node: NodeId, direction: "from" | "to"): void {
+    this.#lasting[direction].add(node);
+  }
+
+  endLastingCuts(): void {
+    this.#lasting.from.clear();
+    this.#lasting.to.clear();
+  }
+
+  /** Tells all other processes that a node has gone silent, as TCP's transport does when its pings get no response. */
+  reportSilent(node: NodeId): void {
+    for (const [id, station] of this.#stations) {
+      const report = () => this.#stations.get(id) === station && station.events.unreachable(node, "simulated");
+      if (id !== node) station.incarnation.at(this.queue.now, EventLabel.HINT, report);
+    }
+  }
+
   get isWhole(): boolean {
-    return this.#cut.size === 0;
+    return this.#cut.size + this.#lasting.from.size + this.#lasting.to.size === 0;
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
+    if (from !== to && (this.#lasting.from.has(from) || this.#lasting.to.has(to))) return true;
     return this.#cut.size > 0 && this.#cut.has(`${from}>${to}`);
   }
 

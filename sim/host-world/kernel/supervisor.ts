@@ -11,6 +11,7 @@ const RESTART_TIME = 1_500_000;
 export abstract class Supervisor<Context extends Pick<World, "network" | "queue" | "random">> {
   abstract readonly volume: { room: number; descriptors: number; kill(): void; powerLoss(outage: number): void };
   #planned: { readonly ending: Ending; readonly outage: number } = { ending: "kill", outage: 0 };
+  #isOff = false;
 
   constructor(
     protected readonly world: Context,
@@ -19,7 +20,19 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
 
   /** Starts a process, unless one runs or none should. */
   boot(): void {
-    if (this.incarnation?.alive !== true) this.launch();
+    if (!this.#isOff && this.incarnation?.alive !== true) this.launch();
+  }
+
+  /** Kills the process, and starts no other one until {@link switchOn}. */
+  switchOff(): void {
+    this.#isOff = true;
+    this.end("kill");
+  }
+
+  switchOn(): void {
+    if (!this.#isOff) return;
+    this.#isOff = false;
+    this.boot();
   }
 
   /**

@@ -1,6 +1,8 @@
 /** The key-value store as an application of the host world: its machine, its clients, and the check of their history. */
 
+import { encodeCommand } from "../../../host/kv/command.js";
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
+import { NotLeaderError } from "../../../host/node/errors.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { History, type Operation } from "../../checkers/history.js";
 import { describeNonLinearizable } from "../../checkers/linearizability/problem-text.js";
@@ -63,6 +65,12 @@ export class KvApplication implements Application, KvContext {
 
   async write(): Promise<void> {
     await this.#clients[0]?.touch();
+  }
+
+  async proposeAt(host: SimulatedHost | undefined): Promise<unknown> {
+    const node = this.processAt(host)?.node;
+    if (node === undefined) throw new NotLeaderError(0);
+    return node.propose(encodeCommand({ kind: "get", key: "k0" }));
   }
 
   /** Reads all keys once more, and checks the responses that clients received. */

@@ -19,6 +19,7 @@ import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import { before } from "./before.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
+import { repeatRareRequests } from "./late-requests.js";
 import {
   type Drift,
   digestOf,
@@ -67,6 +68,8 @@ export interface LedgerContext extends DefectContext, DialContext {
     changeMembers(change: string, host: LedgerHost): boolean;
     /** Whether several tasks are running. */
     readonly hasOverlap: boolean;
+    /** Whether a task with this name is running. */
+    isRunning(task: string): boolean;
     /** Returns a function that tells whether the members have stayed the same since this call. */
     watchMembers(): () => boolean;
   };
@@ -142,6 +145,11 @@ export class LedgerHost extends ReplicaHost {
     return this.formerOracle ?? this.world.oracle;
   }
 
+  /** Whether the operator keeps the member from running until further notice. */
+  get isKeptDown(): boolean {
+    return this.#downUntil === Number.POSITIVE_INFINITY;
+  }
+
   /** The end of the latest pause of the member's process, in ms. */
   get resumesAt(): number {
     return Math.ceil((this.incarnation?.pausedUntil ?? 0) / MICROSECONDS);
@@ -199,7 +207,10 @@ export class LedgerHost extends ReplicaHost {
     const violate = (deed: string) => isAlive() && world.violate("decisions", `member ${id} ${deed}`);
     return {
       machine: this.#machine,
-      watcher: new Steps(world.aims.at(this), violate, (replica) => world.invariants.watch(this, replica, isAlive)),
+      watcher: new Steps(world.aims.at(this), violate, (replica) => {
+        world.invariants.watch(this, replica, isAlive);
+        repeatRareRequests(world, replica);
+      }),
       observer: {
         replaced: (index, state) => {
           try {

@@ -2,12 +2,14 @@
 
 import { MemberRole } from "../../../host/core/abi.js";
 import type { CoreModule } from "../../../host/core/module.js";
+import { checkBareMajority } from "../kernel/bare-majority.js";
 import type { Script } from "../kernel/script.js";
 import type { WorldTotals } from "../kernel/world.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { NoRealWork, RealWork } from "../replicas/real-work.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
 import { Aims } from "./aims.js";
+import { findException } from "./availability.js";
 import { Application } from "./clients/application.js";
 import { Callers } from "./clients/callers.js";
 import { CarelessCaller } from "./clients/careless-caller.js";
@@ -112,6 +114,13 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   /** Ends the run: every member must take a command and have all that was acknowledged, and all goals must be met. */
   override async finish(): Promise<number | undefined> {
+    const hasServed = await checkBareMajority(this, {
+      members: this.members,
+      isUnfit: ({ isEmptied, isKeptDown, isLost }) => isEmptied || isKeptDown || isLost,
+      write: (host) => this.#writeThrough(host),
+      findException: (majority) => findException(this, majority),
+    });
+    if (!hasServed) return undefined;
     const recovery = await super.finish(() => this.operator.pending);
     if (recovery === undefined) return undefined;
     const examine = async (host: LedgerHost) => {
@@ -163,6 +172,13 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     const driver = findSqliteDriver();
     this.probe(driver === undefined ? "runs of SQLite without a driver, on another store" : "runs of SQLite");
     return driver;
+  }
+
+  async #writeThrough(host: LedgerHost): Promise<boolean> {
+    // A host that has yet to be added is no member, and its only contact may be away.
+    if (!host.hasJoined && (host.replica?.node.roles() ?? 0) === 0) return true;
+    // A command that METALRAFT_SKIP turns off is committed too.
+    return ["ok", "CommandSkippedError"].includes(await this.callers.appendPlainly(host));
   }
 
   #findOpenGoal(): string | undefined {

@@ -53,6 +53,10 @@ export class LedgerOperator extends ReplicaOperator {
     return tasks.length === 0 ? undefined : tasks.join(", and ");
   }
 
+  isRunning(task: string): boolean {
+    return [...this.#tasks.keys()].some(({ name }) => name === task);
+  }
+
   watchMembers(): () => boolean {
     return this.#members.watch();
   }

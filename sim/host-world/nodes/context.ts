@@ -30,6 +30,8 @@ export interface Application {
   pending(): string | undefined;
   /** Commits one more command, so that a further snapshot can be taken. */
   write(): Promise<void>;
+  /** Proposes a command that changes nothing at one host's node. Rejects unless it is acknowledged. */
+  proposeAt(host: SimulatedHost | undefined): Promise<unknown>;
   /** The final checks, on a cluster that has recovered. They may send requests. */
   checkResults(): Promise<void>;
   totals(): Omit<WorldTotals, "commits">;

@@ -11,6 +11,7 @@
 
 import { EventKind, EventKindName } from "../../../host/core/abi.js";
 import { type CoreModule, shippedCore } from "../../../host/core/module.js";
+import { checkBareMajority, writeThroughLeader } from "../kernel/bare-majority.js";
 import type { Script } from "../kernel/script.js";
 import { World, type WorldTotals } from "../kernel/world.js";
 import type { AppliedLog } from "./applied-log.js";
@@ -21,6 +22,9 @@ import { Operator } from "./operator.js";
 import { finishRun } from "./recovery.js";
 import { scatterRot } from "./scattered-rot.js";
 import type { NodeSettings } from "./settings.js";
+
+/** The ms for which a proposal to a bare majority is awaited. */
+const PATIENCE_MS = 2000;
 
 export class NodeWorld extends World implements NodeContext {
   readonly operator: Operator = new Operator(this);
@@ -62,8 +66,18 @@ export class NodeWorld extends World implements NodeContext {
     this.chaos.begin();
   }
 
-  finish(): Promise<number | undefined> {
-    return finishRun(this);
+  async finish(): Promise<number | undefined> {
+    const { application, generation, hosts } = this;
+    const nodeOf = (id: number) => hosts[id - 1]?.up?.node;
+    const propose = async (id: number) =>
+      (await this.within(PATIENCE_MS, () => application.proposeAt(hosts[id - 1]))).kind === "ok";
+    const isWell = await checkBareMajority(this, {
+      members: hosts.filter(({ id }) => this.members.includes(id)),
+      isUnfit: ({ state, volume }) => state === "lost" || volume.isDamaged,
+      write: ({ id }) => writeThroughLeader(this, id, nodeOf, propose),
+      findException: () => (this.generation === generation ? undefined : "the cluster is being recovered"),
+    });
+    return isWell ? finishRun(this) : undefined;
   }
 
   totals(): WorldTotals {

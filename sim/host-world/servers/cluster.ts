@@ -165,6 +165,21 @@ export abstract class SimCluster {
     if (outcome.kind === "answer" && outcome.response.status === 200) this.world.probe(`${action}s over HTTP`);
   }
 
+  /** Deletes a key that does not exist, through one member. Resolves with whether that was acknowledged. */
+  async writeThrough(host: ServerHost): Promise<boolean> {
+    const outcome = await this.root.request("DELETE", "/v1/kv/absent", { host });
+    return outcome.kind === "answer" && outcome.response.status === 200;
+  }
+
+  /** Why a majority may take no writes while the other members stay away; undefined if it must take them. */
+  findException(majority: readonly ServerHost[]): string | undefined {
+    if (this.#task === "a disaster") return "the cluster is being recovered";
+    const nodes = majority.flatMap(({ up }) => up?.node ?? []);
+    const lastIndex = Math.max(...nodes.map(({ status }) => status.lastIndex));
+    const canLead = nodes.some((node) => node.status.lastIndex === lastIndex && !isWitness(node));
+    return canLead || nodes.length < majority.length ? undefined : "only a witness has the last entry";
+  }
+
   /** Why the cluster is not at rest; undefined if it is. */
   pending(): string | undefined {
     if (this.#task !== undefined) return `the operator is not done with ${this.#task}`;

@@ -6,6 +6,7 @@
 import { type CoreModule, shippedCore } from "../../../host/core/module.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeNonLinearizable } from "../../checkers/linearizability/problem-text.js";
+import { checkBareMajority } from "../kernel/bare-majority.js";
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
@@ -110,10 +111,18 @@ export class ServerWorld extends World implements ServerContext, Registry {
 
   async finish(): Promise<number | undefined> {
     const { capacity } = this.settings;
+    const [main] = this.clusters;
+    for (const { names } of this.clusters) names.correctAll();
+    const hasServed = await checkBareMajority(this, {
+      members: main.wanted,
+      nodeIdOf: ({ up }) => up?.status.id,
+      write: (host) => main.writeThrough(host),
+      findException: (majority) => main.findException(majority),
+    });
+    if (!hasServed) return undefined;
     const begun = this.queue.now;
     this.calm();
     for (const host of this.hosts) host.spare();
-    for (const { names } of this.clusters) names.correctAll();
     if (!(await this.#settle((cluster) => cluster.pending() ?? this.#editedList?.pending))) return undefined;
     const recovery = (this.queue.now - begun) / MICROSECONDS / (capacity.electionTimeout + capacity.electionJitter);
     const unfinished = new Set(this.clusters);

@@ -1,0 +1,20 @@
+/** The exceptions of the availability guarantee (docs/reference/guarantees.md), as the world of replicas meets them. */
+
+import { isResyncPending } from "../../../host/replica/context.js";
+import type { LedgerContext, LedgerHost } from "./host.js";
+
+/** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
+export function findException({ operator }: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
+  if (operator.isRunning("a disaster")) return "the cluster is being recovered";
+  for (const { up } of majority) {
+    if (up === undefined) continue;
+    const context = up.operations["context"];
+    const { failedActivations = {}, resync } = context.record.facts;
+    const isOpen = ([index, result]: [string, string]) =>
+      result !== "cancelled" && Number(index) > context.interpreter.completedIndex;
+    if (Object.entries(failedActivations).some(isOpen)) return "a migration has failed at its activation";
+    const hasSource = majority.some(({ id }) => id === resync?.from);
+    if (isResyncPending(context) && !hasSource) return "the source of a resync is away";
+  }
+  return undefined;
+}
