@@ -19,6 +19,11 @@ static inline const uint8_t *mr_node_configuration(const mr_node *node) {
   return (const uint8_t *)node->core.state + node->core.state->configuration_offset;
 }
 
+/* The copy of the plan that the core reads. */
+static inline metalraft_plan *mr_node_core_plan(mr_node *node) {
+  return (metalraft_plan *)((uintptr_t)node->core.state + METALRAFT_ALIGN8(METALRAFT_NODE_SIZE));
+}
+
 /* The member of the configuration in force that has this id; NULL if there is none. */
 static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
   return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);

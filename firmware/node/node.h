@@ -271,7 +271,7 @@ typedef struct mr_duties {
   /* The member that was last logged as lacking the next machine. */
   uint32_t awaited;
   int holds_commands;
-  /* A member that needs a snapshot waits for this entry to leave the core's window; 0 if none does. */
+  /* The entry that was last withheld from a member, which gets a snapshot once that has left the core's window. */
   uint64_t withheld_index;
   /* Timers that have run since the last moment at which none was due. */
   uint32_t overdue_runs;

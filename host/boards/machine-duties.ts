@@ -17,7 +17,6 @@ import { envelop, stamped } from "../wasm-machine/envelope.js";
 import { CallCode, type WasmProgram } from "../wasm-machine/program.js";
 import { type Applied, type BoardMachine, switchEntry } from "./board-machine.js";
 import type { ClusterClock } from "./cluster-clock.js";
-import { BOARD_CAPACITY } from "./plan.js";
 
 /** ms between two looks at the peers and the date, while a switch or a timer is ahead. */
 const POLL_MS = 100;
@@ -29,7 +28,7 @@ const OVERDUE_RUNS = 100;
 export interface MachineDutiesOptions {
   readonly node: Pick<
     RaftNode<Applied>,
-    "isLeader" | "members" | "propose" | "read" | "renewSnapshot" | "snapshot" | "status"
+    "isLeader" | "members" | "propose" | "read" | "renewSnapshot" | "snapshot" | "status" | "withheld"
   >;
   readonly machine: BoardMachine;
   readonly clock: ClusterClock;
@@ -45,8 +44,8 @@ export class MachineDuties {
   #failure: { readonly next: WasmProgram; readonly index: number; readonly at: number } | undefined;
   /** The term in which this leader has applied all entries of earlier leaders. */
   #readyTerm = 0;
-  /** A member that needs a snapshot waits for this entry to leave the core's window and the log; 0 if none does. */
-  #withheldIndex = 0;
+  /** Whether a withheld entry is being dropped from the log. */
+  #isDropping = false;
   /** Timers that have run since the last moment at which none was due. */
   #overdueRuns = 0;
   #proposals = 0;
@@ -86,9 +85,9 @@ export class MachineDuties {
     const hasEntries = view.getUint32(Header.size + Append.count, true) > 0;
     const mayLackMachine = previous === 0 ? hasEntries : (versionOf(to) ?? version) + 1 < version;
     if (!mayLackMachine || previous >= Math.max(machine.switchIndex, node.status.snapshotIndex)) return false;
-    this.#withheldIndex = previous + 1;
     peers.greet(to);
-    this.wake();
+    // Not at once: the node is in the middle of a step.
+    queueMicrotask(() => void this.#dropWithheld(to, previous + 1));
     return true;
   }
 
@@ -136,8 +135,6 @@ export class MachineDuties {
     if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
     if (!node.isLeader) return undefined;
     if (!this.#isReady()) return this.#catchUp();
-    if (this.#withheldIndex > 0)
-      return lastIndex < this.#withheldIndex + BOARD_CAPACITY.windowEntries ? this.#pad() : this.#dropWithheld();
     if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
     if (machine.due <= clock.now()) return this.#runTimer();
     this.#overdueRuns = 0;
@@ -185,16 +182,20 @@ export class MachineDuties {
     await node.propose(entry);
   }
 
-  /** Pads the log with an entry that does nothing: a switch that is valid at no index. */
-  async #pad(): Promise<void> {
+  /**
+   * Removes a withheld entry from the core's window and from the log, so that the core sends a snapshot instead. This
+   * is none of the steps above, because those wait for commits, and the majority may need this member. If it fails, the
+   * core's next attempt to send the entry repeats it.
+   */
+  async #dropWithheld(member: NodeId, index: number): Promise<void> {
     const { machine, node } = this.#options;
-    await node.propose(switchEntry(Number.MAX_SAFE_INTEGER, machine.running.sha256));
-  }
-
-  /** After a restart, the log may still have entries that a snapshot covers. */
-  async #dropWithheld(): Promise<void> {
-    await this.#options.node.renewSnapshot();
-    this.#withheldIndex = 0;
+    // A switch that is valid at no index does nothing.
+    const padding = switchEntry(Number.MAX_SAFE_INTEGER, machine.running.sha256);
+    if (!node.withheld(member, index, padding) || this.#isDropping) return;
+    this.#isDropping = true;
+    // After a restart, the log may still have entries that a snapshot covers.
+    await node.renewSnapshot().catch(() => undefined);
+    this.#isDropping = false;
   }
 
   async #runTimer(): Promise<void> {

@@ -239,6 +239,11 @@ export class CoreNode {
     this.instance.words[(this.handle + PLAN + PlanLayout.keepEntries) >>> 2] = count;
   }
 
+  /** Sets the bytes of uncommitted entries at which proposals are refused. The plan has the initial value. */
+  limitUncommitted(bytes: number): void {
+    this.instance.words[(this.handle + PLAN + PlanLayout.uncommittedBytes) >>> 2] = bytes;
+  }
+
   /** Input: the snapshot that was being received is lost. */
   snapshotFailed(): number {
     return this.instance.exports.snapshotFailed(this.handle);

@@ -477,6 +477,17 @@ export class Engine<Result> implements NodeContext {
     return undefined;
   }
 
+  /** See `RaftNode.withheld`. */
+  withheld(peer: NodeId, index: number, padding: Uint8Array): boolean {
+    const { core } = this;
+    if (this.input(() => core.unreachable(peer)) === undefined) return false;
+    // The entry is applied, so it leaves before the window is full of uncommitted ones.
+    core.limitUncommitted(core.plan.windowBytes);
+    while (core.first <= index) if (this.append(padding) !== undefined) break;
+    core.limitUncommitted(core.plan.uncommittedBytes);
+    return core.first > index;
+  }
+
   get #backlog(): Promise<void> | undefined {
     return (this.#options.machine as Partial<QueuesWork>).backlog;
   }

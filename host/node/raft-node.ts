@@ -305,6 +305,16 @@ export class RaftNode<Result> {
     return this.#engine.snapshots.renew();
   }
 
+  /**
+   * Reports that the transport has withheld an applied entry from a member. The core no longer counts it as in flight,
+   * and copies of `padding` push it out of the core's window, without waiting for a commit.
+   * @returns whether the entry has left the window
+   * @internal
+   */
+  withheld(peer: NodeId, index: number, padding: Uint8Array): boolean {
+    return this.#engine.withheld(peer, index, padding);
+  }
+
   /** The status, with the members and, on a leader, the progress of each. */
   report(): NodeReport {
     const members = membersOf(this.#engine.core, this.#engine.changes.configuration, this.#engine.now());

@@ -4,6 +4,7 @@
 #include "wasm_text.h"
 
 #define SMALL_LOG_SECTORS 14u
+#define SMALLEST_WITH_SLOTS 23u
 #define DATE UINT64_C(1800000000000)
 
 /* The boards that have no link to board 1, as bits. */
@@ -118,6 +119,34 @@ static void read_at_switch(void) {
   AWAIT(completions == 1);
 }
 
+/* Board 3 says hello, and gets no message of the core. */
+static uint32_t without_entries(uint32_t from, uint32_t to, const uint8_t *bytes) {
+  (void)from;
+  return to != 3 || mr_rpc_is_rpc(bytes + MR_FRAME_HEADER);
+}
+
+/*
+ * The switch comes before board 3 has an entry. Then board 2 fails, and long commands use up the leader's limit on
+ * uncommitted bytes.
+ */
+static void empty_voter(void) {
+  static const uint8_t entry[1000];
+  story_use_files();
+  cluster_aead(NULL);
+  cluster_disturb(without_entries);
+  for (uint32_t id = 1; id <= 3; id++) story_flash(id, V2);
+  for (uint32_t id = 1; id <= 3; id++) cluster_start(id, 3, SMALLEST_WITH_SLOTS);
+  AWAIT(mr_machine_versions(cluster_board(1))->running->number == 2);
+  cluster_switch_off(2);
+  for (uint32_t length = sizeof entry; length > 0; length /= 2) {
+    while (mr_clock_propose(cluster_board(1), entry, length) == METALRAFT_STATUS_OK) continue;
+  }
+  EXPECT(cluster_board(1)->core.state->first == 1 && cluster_board(3)->core.state->last == 0);
+  cluster_disturb(NULL);
+  AWAIT(story_agree(1, 3));
+  EXPECT(story_says(3, "add 1", "ok"));
+}
+
 static void start_four(void) {
   story_use_files();
   start_three(CLUSTER_SECTORS);
@@ -155,6 +184,7 @@ const story stories[] = {
     {"take a snapshot in place of a longer log of an old term", replace_by_snapshot},
     {"do not repeat a command whose session is evicted", evict_in_doubt},
     {"hold a read until they have the file of a committed switch", read_at_switch},
+    {"catch up an empty voter that the majority needs after a switch", empty_voter},
     {"refuse the join of an erased voter under its old id", join_as_erased_voter},
     {"take no date from half of the voters", date_of_half},
     {NULL, NULL},

@@ -3,9 +3,11 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
 import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
+import { Header, MessageKind } from "../../../host/core/abi.js";
+import { UdpTransport } from "../../../host/transport/udp/udp.js";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
 import { type AnyWasmMachine, type TypedMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
@@ -118,4 +120,29 @@ it("a member that joins with the first file gives the name of an enum's member i
   const results = Promise.all([commands.put(input, patient), queries.get(input, patient)]);
   input.size = "Small";
   expect(await results).toEqual([true, true]);
+});
+
+it("a leader catches up an empty voter that the majority needs after a switch, even with a full log", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const { send } = UdpTransport.prototype;
+  // Member 3 says hello, and gets no entries.
+  const lossy = vi.spyOn(UdpTransport.prototype, "send").mockImplementation(function (this: UdpTransport, to, message) {
+    if (to !== 3 || message[Header.kind] !== MessageKind.APPEND) send.call(this, to, message);
+  });
+  onTestFinished(() => lossy.mockRestore());
+  const start = await cluster(false, second);
+  const [one, two] = [await start(1), await start(2)];
+  await one.catchUp();
+  const three = await start(3);
+  const leader = await eventually("the switch", () =>
+    [one, two].find((each) => each.node.isLeader && each.version === 2),
+  );
+  const stopped = (leader === one ? two : one).node.stop();
+  // These use up the limit on uncommitted bytes. The machine refuses them.
+  for (const length of [1000, 1000, 1000, 1000]) leader.node.propose(new Uint8Array(length)).catch(() => undefined);
+  await stopped;
+  expect(three.node.status.lastIndex).toBe(0);
+  lossy.mockRestore();
+  expect(await three.commands.add({ amount: 1 }, { timeout: 30_000 })).toBe(1);
 });
