@@ -13,8 +13,13 @@ const MACHINES = join(ROOT, "build/firmware/machines/world");
 /** As in world.h. */
 const VERSIONS = 6;
 const DEFAULT_RUNS = 150;
-/** Added unless --seed or --minutes is given: a new board must find a moved leader, and a small log blocks a leader. */
-const RARE_SEEDS = [3125, 3372];
+/** Added unless --seed or --minutes is given. */
+const RARE_SEEDS = [
+  // After a switch, a bare majority needs a voter with an empty log: an initial member, and two that were added.
+  230, 478, 2086,
+  // A new board must find a moved leader, and a small log blocks a leader.
+  3125, 3372,
+];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */
 const RUNS_THAT_REACH_ALL = 1000;

@@ -110,7 +110,7 @@ board *leader(void) {
   return found;
 }
 
-static void switch_on(board *own) {
+void switch_on(board *own) {
   trace(own, "starts with image %u at host %u", own->image, own->hardware.host);
   expect(own, start_node(own) || !is_up(own), own->node.problem);
   if (is_up(own)) check_start(own);
@@ -153,6 +153,7 @@ void pass(uint32_t duration) {
     }
     if (happens(world.fault_interval)) inject_fault();
     upload_chunk();
+    try_majority();
     EACH_BOARD(each) step(each);
   }
 }

@@ -50,7 +50,8 @@ static void model_command(const board *own, uint32_t tag, int32_t code) {
 static void model_switch(board *own) {
   const mr_version *file = find_file(own->wasm.running->version.sha256);
   trace(own, "entry %u switches to version %u", (unsigned)world.applied, file->number);
-  expect(own, file == file_of(++world.version, 0) && query(own, "migrated") == world.version - 1,
+  world.version++;
+  expect(own, file == file_of(world.version, 0) && query(own, "migrated") == world.version - world.first_version,
          "a migration has not run once");
   expect(own, file == world.deployed || world.flashed == world.version,
          "it switches to a file that the operator has withdrawn");
@@ -130,9 +131,12 @@ void watch_machine(board *own) {
 }
 
 void check_members(const board *own, uint64_t index, const uint8_t *configuration) {
-  const uint32_t digest =
-      mr_crc32c(0, configuration, mr_configuration_length(configuration, METALRAFT_BOARD_CONFIGURATION));
+  const uint32_t length = mr_configuration_length(configuration, METALRAFT_BOARD_CONFIGURATION);
+  const uint32_t digest = mr_crc32c(0, configuration, length);
   agree(own, &members[index], digest, "its members differ from those of another board or snapshot at the same index");
+  if (index < world.members_index) return;
+  world.members_index = index;
+  memcpy(world.members, configuration, length);
 }
 
 void check_history(board *own) {

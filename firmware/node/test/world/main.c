@@ -15,7 +15,7 @@
 /* In ms. */
 #define ROUND_TIME 50000u
 
-struct world world = {.version = 1};
+struct world world;
 static uint64_t random_state;
 
 uint32_t below(uint32_t bound) { return mr_random(&random_state) % bound; }
@@ -62,11 +62,22 @@ static void run_round(void) {
   check_recovery();
 }
 
-static void run(void) {
+/*
+ * The image of new boards. If a project's machine was edited before the first start, the log begins with the previous
+ * version, and the boards switch as soon as all have met.
+ */
+static uint32_t first_image(uint64_t seed) {
+  const int is_edited = count("runs: with an edited machine from the start", world.is_typed && seed % 4 == 2);
+  return !is_edited ? 1 : seed % 8 == 2 ? 2 : 3;
+}
+
+static void run(uint64_t seed) {
   const long blocks = heap_blocks;
   draw_settings();
+  const uint32_t image = world.flashed = first_image(seed);
+  world.version = world.first_version = image == 1 ? 1 : image - 1;
   EACH_BOARD(each) {
-    each->image = 1;
+    each->image = image;
     each->hardware.host = (uint32_t)(each - world.boards) + 1;
     board_fit_slots(&each->hardware, BOARD_SLOT_SECTORS);
     erase(each);
@@ -76,8 +87,9 @@ static void run(void) {
     create_cluster();
     pass(4000);
   }
-  /* Half of the clusters elect their first leader without faults. */
-  pass(ONE_OF(0, 3000));
+  /* Half of the clusters elect their first leader without faults. In edited ones, a board starts amid the faults. */
+  if (image > 1 && world.initial_members > 2) switch_off(&world.boards[2], below(ONE_OF(1000, 8000)));
+  else pass(ONE_OF(0, 3000));
   for (uint32_t round = 0; round < ROUNDS; round++) run_round();
   check_tasks();
   EACH_BOARD(each) switch_off(each, 0);
@@ -100,9 +112,10 @@ int main(int argument_count, char **arguments) {
   expect(NULL, argument_count >= 3, "usage: metalraft-world DIRECTORY_OF_MACHINES SEED [--verbose]");
   expect(NULL, metalraft_core_open(&world.core, &options) == METALRAFT_STATUS_OK, world.core.fault.detail);
   load_files(arguments[1]);
-  random_state = (strtoull(arguments[2], NULL, 10) + 1) * UINT64_C(0x9e3779b97f4a7c15);
+  const uint64_t seed = strtoull(arguments[2], NULL, 10);
+  random_state = (seed + 1) * UINT64_C(0x9e3779b97f4a7c15);
   is_verbose = argument_count > 3;
-  run();
+  run(seed);
   print_counts();
   return 0;
 }

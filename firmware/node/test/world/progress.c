@@ -179,6 +179,7 @@ static void replace(board *own) {
   }
   for (const uint64_t end = board_time + SEARCH_TIME; must_find_leader(own); pass(STEP)) {
     expect(own, board_time < end, "it does not find a leader that has moved");
+    count("rare paths: steps in which a new board searches for its leader", 1);
   }
   check_calls(own);
 }

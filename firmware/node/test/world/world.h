@@ -101,8 +101,10 @@ extern struct world {
   uint64_t applied;
   uint32_t total, version;
   const mr_version *deployed;
-  /* The highest version that the operator has flashed. */
-  uint32_t flashed;
+  /* The newest members that are known to be committed, and the highest index at which a board has shown them. */
+  uint64_t members[METALRAFT_BOARD_CONFIGURATION / 8], members_index;
+  /* The version with which the log begins, and the highest one that the operator has flashed. */
+  uint32_t first_version, flashed;
 } world;
 
 #define EACH_BOARD(name) for (board *name = world.boards; name < world.boards + BOARDS; name++)
@@ -160,6 +162,7 @@ void check_flash(board *own);
 const char *address_of(uint32_t host);
 /* Starts the node alone, and returns whether it runs. */
 int start_node(board *own);
+void switch_on(board *own);
 void switch_off(board *own, uint32_t duration);
 /* Gives a board a blank log and a new id. */
 void erase(board *own);
@@ -183,6 +186,9 @@ int deploy(const mr_version *file);
 int flash(board *own, uint32_t version);
 void upload_chunk(void);
 void operate(void);
+
+/* majority.c */
+void try_majority(void);
 
 /* progress.c */
 void check_recovery(void);
