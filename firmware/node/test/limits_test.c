@@ -18,12 +18,13 @@ enum { LONGEST_VALUE = 1283, KEY_OVERHEAD = 15 };
 enum { MAX_SKEW = 30000, HOUR = 3600000 };
 #define DATE INT64_C(1800000000000)
 
-static uint32_t in_flight;
+static uint32_t in_flight, applied;
 static mr_completion last;
 
 static void done(void *context, const mr_completion *completion) {
   (void)context;
   in_flight--;
+  applied += completion->outcome == METALRAFT_DONE && completion->code == MR_KV_APPLIED;
   last = *completion;
 }
 
@@ -190,7 +191,7 @@ static void requests_in_flight(void) {
     for (uint32_t i = 0; i < MR_NODE_PENDING; i++) EXPECT(submit(id, "a", 1) == METALRAFT_STATUS_OK);
     EXPECT(story_says(id, "put a b", "busy"));
     AWAIT(in_flight == 0);
-    EXPECT(last.outcome == METALRAFT_DONE);
+    EXPECT(applied == (round + 1) * MR_NODE_PENDING);
   }
 }
 
