@@ -15,6 +15,7 @@ const FIXES = [
   { file: "pins.c", name: "CHATTER_BURST", fault: "a chattering contact wears out the flash" },
   { file: "pins.c", name: "metalraft_replica_machine_version", fault: "a deployed version gets no levels from inputs" },
   { file: "main.c", name: "wifi_monitor", fault: "a board that its access point forgets never reconnects" },
+  { file: "commands.c", name: "member_stop", fault: "a board may keep restarting its Wi-Fi after erase log" },
 ] as const;
 
 /** The files that make up the restart of Wi-Fi, and the SHA-256 of their texts in the releases 0.8.0 to 1.2.0. */

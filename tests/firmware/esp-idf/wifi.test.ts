@@ -54,6 +54,18 @@ describe.skipIf(rootOf("WAMR") === undefined)("a restart of Wi-Fi", { timeout: 1
     expect(leader?.log).toMatch(/no leader for \d+ s: restarting Wi-Fi/);
   });
 
+  it("leaves a board alone after erase log", async () => {
+    const [erased] = await startCluster(1);
+    expect(await erased?.type("erase log")).toMatch(/^ok/);
+    const before = await erased?.type("!wifi");
+    // This board loses its leader later, so its restart shows that the wait is over.
+    const [member, other] = await startCluster(2);
+    const calls = await member?.type("!wifi");
+    await other?.powerOff();
+    await member?.until("!wifi", new RegExp(`^${calls} stop start`));
+    expect(await erased?.type("!wifi")).toBe(before);
+  });
+
   it("changes no output, even if it takes longer than an output stays on unconfirmed", async () => {
     const [board] = await startCluster(1, { FAKE_NO_NETWORK: "1", FAKE_SLOW_STOP: "1" });
     const [before, calls] = [await board?.type("!pin 4"), await board?.type("!wifi")];

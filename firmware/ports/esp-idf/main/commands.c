@@ -88,7 +88,7 @@ static bool is_member(char response[METALRAFT_RESPONSE_BYTES]) {
 
 /* The id goes first: a board must never start under its old id with an empty log. */
 static const char *erase_log(void) {
-  metalraft_replica_stop();
+  member_stop();
   const char *problem = settings_set(SETTING_ID, "0");
   if (problem == NULL) problem = settings_set(SETTING_MEMBERS, "");
   return problem == NULL ? metalraft_replica_erase(MEMBER_PARTITION) : problem;

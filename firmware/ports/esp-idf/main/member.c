@@ -60,4 +60,9 @@ const char *member_start(void) {
   return problem;
 }
 
+void member_stop(void) {
+  is_running = false;
+  metalraft_replica_stop();
+}
+
 bool member_lacks_leader(void) { return is_running && metalraft_replica_leader() == 0; }

@@ -9,8 +9,9 @@
 
 /* Returns NULL, or the problem. */
 const char *member_start(void);
+void member_stop(void);
 
-/* Whether the member has started, has not failed, and knows no leader. */
+/* Whether the member has started, has not stopped or failed, and knows no leader. */
 bool member_lacks_leader(void);
 
 #endif
