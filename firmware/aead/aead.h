@@ -15,6 +15,10 @@
 
 #include <stdint.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* The bytes that encryption adds to a message. */
 #define MR_AEAD_BYTES 36u
 /* A question for a session, or the agreement to one. */
@@ -155,5 +159,9 @@ uint32_t mr_aead_wrap(mr_aead *aead, uint32_t to, const uint8_t *message, uint32
 
 /* Takes a sealed datagram, and decrypts it in place. */
 mr_aead_result mr_aead_open(mr_aead *aead, uint8_t *datagram, uint32_t length, mr_aead_opened *opened);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

@@ -111,7 +111,7 @@ static inline mr_compat_call *mr_compat_begin(mr_compat_call call) {
 }
 
 static inline void mr_compat_complete(void *context, const mr_completion *completion) {
-  mr_compat_call *slot = context;
+  mr_compat_call *slot = (mr_compat_call *)context;
   const mr_compat_call call = *slot;
   *slot = (mr_compat_call){NULL, NULL, NULL};
   if (call.done != NULL) call.done(call.context, completion->index, completion->code);

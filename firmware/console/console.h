@@ -37,6 +37,10 @@
 
 #include "node.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 #define MR_CONSOLE_LINE 512u
 #define MR_CONSOLE_TAG 16u
 /* The longest response: a value that a line can set, after "value INDEX ". */
@@ -70,5 +74,9 @@ void mr_console_init(mr_console *console, mr_node *node, void (*print)(void *con
 
 /* Carries out a line, which it changes. */
 void mr_console_line(mr_console *console, char *line);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

@@ -4,6 +4,10 @@
 
 #include "console.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 typedef enum mr_line_result {
   /* More has to come. */
   MR_LINE_OPEN,
@@ -22,5 +26,9 @@ typedef struct mr_line {
 
 /* Takes a byte. A line ends with a line feed or a carriage return; empty lines are left out. */
 mr_line_result mr_line_take(mr_line *line, char byte);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

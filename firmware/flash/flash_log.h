@@ -20,6 +20,10 @@
 
 #include "flash_device.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* Where a record lies, in units of 16 bytes. A port whose partition is smaller than 1 MiB may define MR_FLASH_SMALL, which takes
  * 1.1 KiB less RAM. */
 #ifdef MR_FLASH_SMALL
@@ -198,5 +202,9 @@ int mr_flash_log_ahead(mr_flash_log *log);
 
 /* The meaning of a result, with a hint. */
 const char *mr_flash_text(int result);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

@@ -7,6 +7,10 @@
 
 #include <stdint.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 #define MR_PEERS 16u
 
 /* Host and port are kept as the port's network functions take them. */
@@ -44,5 +48,9 @@ void mr_peers_guess(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
 void mr_peers_move(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
 
 void mr_peers_forget(mr_peers *peers, uint32_t id);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

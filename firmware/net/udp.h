@@ -13,6 +13,10 @@
 
 #include "peers.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 typedef struct mr_udp {
   int socket;
   /* The socket of mr_udp_hear_broadcasts; -1 if there is none. */
@@ -47,5 +51,9 @@ void mr_udp_broadcast(void *udp, uint32_t member, const uint8_t *datagram, uint3
   .context = (udp), .receive = mr_udp_receive, .note_sender = mr_udp_note_sender, .send = mr_udp_send, \
   .reply = mr_udp_reply, .last_sender = mr_udp_last_sender, .locate = mr_udp_locate,                   \
   .move = mr_udp_move, .broadcast = mr_udp_broadcast
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

@@ -23,6 +23,10 @@
 #include "rpc.h"
 #include "aead.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* The longest message, and with it the longest datagram: what fits Ethernet and Wi-Fi unfragmented. */
 #define MR_NODE_MESSAGE METALRAFT_BOARD_MESSAGE
 /* Datagrams taken in one tick: a flood must not delay timers and flushes. */
@@ -415,5 +419,9 @@ void mr_node_status(const mr_node *node, char text[MR_NODE_STATUS]);
 /* The meaning of a status, and of a code of the node's machine. */
 const char *mr_status_text(int32_t status);
 const char *mr_node_code_text(const mr_node *node, int32_t code);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

@@ -4,6 +4,10 @@
 
 #include "settings.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 typedef struct mr_flags {
   metalraft_plan plan;
   mr_members members;
@@ -20,5 +24,9 @@ extern const char mr_flags_usage[];
 
 /* Returns 0; -1 after it has written the problem to standard error; 1 if help is wanted. */
 int mr_flags_parse(mr_flags *flags, int count, char **arguments);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

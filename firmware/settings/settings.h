@@ -6,6 +6,10 @@
 
 #include "metalraft/sizes.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* The longest list of members in wire form. */
 #define MR_MEMBERS_BYTES METALRAFT_BOARD_CONFIGURATION
 /* The same as text, with the closing 0. */
@@ -30,5 +34,9 @@ int mr_members_parse(mr_members *members, const char *text, char problem[MR_MEMB
 
 /* Parses a decimal number, or a hexadecimal one after "0x". Returns whether the text is one from `min` to `max`. */
 int mr_number_parse(const char *text, uint64_t min, uint64_t max, uint64_t *number);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

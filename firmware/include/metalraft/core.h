@@ -20,6 +20,10 @@
 
 #include <stdint.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* A status next to the core's own, which all lie in [-999, 2]: see `fault` of the core. */
 #define METALRAFT_FAULT (-1000)
 
@@ -197,5 +201,9 @@ void metalraft_fault_text(const metalraft_core *core, char *text, uint32_t capac
 #define METALRAFT_MOST_ARGUMENTS METALRAFT_MAX_ARGUMENTS
 #define metalraft_core_interpreter mr_engine_name
 #define metalraft_core_pool_needed mr_engine_pool_needed
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

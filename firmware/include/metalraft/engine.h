@@ -8,6 +8,10 @@
 
 #include <stdint.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* Bytes of an engine's error text, with the closing 0. */
 #define MR_ENGINE_ERROR 128u
 
@@ -94,5 +98,9 @@ void mr_instance_trap(mr_instance *instance, const char *reason);
 /* Takes linear memory, aligned to 8 and filled with 0. Returns its address, or 0 if there is no room. */
 uint32_t mr_instance_allocate(mr_instance *instance, uint32_t bytes);
 void mr_instance_free(mr_instance *instance, uint32_t address);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

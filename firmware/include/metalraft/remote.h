@@ -43,6 +43,10 @@
 #include "metalraft/core.h"
 #include "metalraft/sizes.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 #define METALRAFT_REMOTE_PROTOCOL UINT32_C(1)
 
 #define METALRAFT_REMOTE_HELLO 1
@@ -114,5 +118,9 @@ typedef struct metalraft_remote {
  */
 int metalraft_remote_run(metalraft_remote *remote, const metalraft_core_options *options,
                          const metalraft_remote_stream *stream);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

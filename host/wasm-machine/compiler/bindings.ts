@@ -22,6 +22,12 @@ const RESERVED = new Set(
   restrict return short signed sizeof static struct switch template this throw true try typedef typename union unix unsigned using
   virtual void volatile while xor call consistency reply result result_capacity result_count`.split(/\s+/),
 );
+/** The other keywords of C++. C programs may use them as names, so only C++ gets them with an underscore. */
+const RESERVED_IN_CPP = new Set(
+  `alignas alignof and_eq bitand bitor char8_t char16_t char32_t co_await co_return co_yield compl const_cast consteval
+  constexpr constinit contract_assert decltype dynamic_cast noexcept not_eq nullptr or_eq reinterpret_cast static_assert
+  static_cast thread_local typeid typeof wchar_t xor_eq`.split(/\s+/),
+);
 
 /** The words of a file's name, as the start of an identifier. */
 function wordsOf(name: string): string[] {
@@ -183,6 +189,12 @@ function cFunction(prefix: string, call: Call): string {
   return `${isRecord(results) ? record : ""}static inline metalraft_outcome ${name}(${head.join(", ")}) {\n  ${statements.join("\n  ")}\n}\n`;
 }
 
+/** Gives C++ a version of its own, if some declarations have its keywords as names. */
+function forBothLanguages(code: string): string {
+  const inCpp = code.replace(/[\w$]+/g, (word) => (RESERVED_IN_CPP.has(word) ? `${word}_` : word));
+  return inCpp === code ? code : `#ifdef __cplusplus\n${inCpp}#else\n${code}#endif\n`;
+}
+
 /**
  * The C header of a typed machine.
  * @param name of the machine, such as "irrigation" for the function `irrigation_water`
@@ -190,6 +202,7 @@ function cFunction(prefix: string, call: Call): string {
 export function headerOf(name: string, calls: readonly Call[]): string {
   const prefix = wordsOf(name).join("_");
   const guard = `${prefix.toUpperCase()}_WASM_H`;
+  const parts = [...enumsOf(calls).map((each) => cEnum(prefix, each)), ...calls.map((call) => cFunction(prefix, call))];
   return `${NOTICE}
 /* A call that the machine refuses is METALRAFT_NOT_DONE, and \`reply->reason\` says why. \`result\` and \`reply\` may be NULL.
  * A query that returns an array needs \`result\`, with room for \`result_capacity\` items. It is not done if there are more. */
@@ -198,7 +211,7 @@ export function headerOf(name: string, calls: readonly Call[]): string {
 
 #include "metalraft/call.h"
 
-${[...enumsOf(calls).map((each) => cEnum(prefix, each)), ...calls.map((call) => cFunction(prefix, call))].join("\n")}
+${parts.map(forBothLanguages).join("\n")}
 #endif
 `;
 }
