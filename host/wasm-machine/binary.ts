@@ -128,6 +128,9 @@ const HEAD = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 const ALLOCATES =
   "it allocates memory, as `new`, growing arrays and building strings do: keep the state in variables and StaticArray literals";
 
+export const CALLS_A_VALUE =
+  "it calls a function through a value, such as a callback or a virtual method: call it by its name";
+
 export interface Instruction {
   readonly op: number;
   /** The index, the constant or the offset; 0 if there is none. */
@@ -223,8 +226,7 @@ export function importError({ module, name }: WebAssembly.ModuleImportDescriptor
 
 function causeOf(op: number): string {
   if (op === Op.MEMORY_SIZE || op === Op.MEMORY_GROW) return ALLOCATES;
-  if (op === Op.CALL_INDIRECT)
-    return "it calls a function through a value, such as a callback or a virtual method: call it by its name";
+  if (op === Op.CALL_INDIRECT) return CALLS_A_VALUE;
   return `it has the instruction 0x${op.toString(16)}, which boards do not run`;
 }
 

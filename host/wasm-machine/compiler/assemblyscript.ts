@@ -39,6 +39,8 @@ export interface Compiled {
   readonly module: Binaryen.Module;
   /** The module's globals at the time of the call, in their order. */
   globals(): Binaryen.GlobalInfo[];
+  /** The names of the functions that the module defines, in their order. */
+  functionNames(): string[];
 }
 
 /**
@@ -159,7 +161,11 @@ export class Compiler {
           Array.from({ length: module.getNumGlobals() }, (_, at) =>
             this.binaryen.getGlobalInfo(module.getGlobalByIndex(at)),
           );
-        const compiled = { program: this.program, module, globals };
+        const functionNames = () =>
+          Array.from({ length: module.getNumFunctions() }, (_, at) =>
+            this.binaryen.getFunctionInfo(module.getFunctionByIndex(at)),
+          ).flatMap(({ body, name }) => (body === 0 ? [] : [name]));
+        const compiled = { program: this.program, module, globals, functionNames };
         inspected = { compiled, found: inspect(compiled) };
       }
     }

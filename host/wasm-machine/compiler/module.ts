@@ -2,10 +2,11 @@
 
 import type { Program } from "assemblyscript";
 import { Section } from "../../core/wasm-reader.js";
-import { isFloatOp, Op, parseModule } from "../binary.js";
+import { CALLS_A_VALUE, isFloatOp, Op, type ParsedModule, parseModule } from "../binary.js";
 import { At, MachineFileError, TIMER_BYTES, WrapperAt } from "../layout.js";
 import { type Enum, encodedBytes, keyOf, type Variable } from "../schema.js";
 import type { Compiled, Compiler, Pass } from "./assemblyscript.js";
+import { findCallbacks } from "./callbacks.js";
 import { DATA_END_EXPORT, format1Entry, typedEntry, untypedEntry } from "./entry.js";
 import { readEnums } from "./enums.js";
 import type { Exports } from "./exports.js";
@@ -28,6 +29,19 @@ export interface BuiltModule {
   readonly enums: ReadonlyMap<string, Enum>;
 }
 
+/** Parses the output of a pass. If that calls through a value, it repeats the pass to find out where. */
+async function parseOutput(compiler: Compiler, pass: Pass, bytes: Uint8Array): Promise<ParsedModule> {
+  try {
+    return parseModule(bytes);
+  } catch (error) {
+    if (!(error instanceof MachineFileError) || error.message !== CALLS_A_VALUE) throw error;
+    const { found } = await compiler.compile(pass, (compiled) => findCallbacks(compiler, compiled));
+    throw found.length === 0
+      ? error
+      : new MachineFileError(`${CALLS_A_VALUE}, or write a loop. See ${found.join(", ")}`);
+  }
+}
+
 /** Builds a source of interface 1 to the same bytes as release 0.2.0. */
 export async function buildFormat1(compiler: Compiler): Promise<BuiltModule> {
   const pass = { entry: format1Entry(compiler.mainImport), options: ["--use", "METALRAFT_FORMAT_1=1"] };
@@ -35,7 +49,7 @@ export async function buildFormat1(compiler: Compiler): Promise<BuiltModule> {
     compiled.program,
     runTopLevel(compiled, new Set()),
   ]);
-  const module = parseModule(bytes);
+  const module = await parseOutput(compiler, pass, bytes);
   if (module.functions.some(({ code }) => code.some(({ op }) => isFloatOp(op))))
     throw new MachineFileError(
       "it uses floating point, which only typed machines have: export named commands, or use integers",
@@ -100,7 +114,7 @@ export async function buildFormat2(
     freeze(compiled, [...(initial.slots.length > 0 ? [] : ["settle"]), ...(isTyped && !previous ? ["migrate"] : [])]);
     return { state: initial, enums: isTyped ? readEnums(compiler, compiled.program, topLevel.globals) : new Map() };
   });
-  const module = parseModule(bytes);
+  const module = await parseOutput(compiler, pass, bytes);
   const layout = layOut(module, globalNames, state, {
     arguments: Math.max(0, ...handlers.map(({ call }) => encodedBytes(call.parameters))),
     array: Math.max(0, ...handlers.map(({ array }) => array?.maxBytes ?? 0)),

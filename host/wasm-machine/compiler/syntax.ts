@@ -10,9 +10,11 @@ const MAX_TEXT_LENGTH = 120;
 /** The words between a declaration's comment and its name. */
 const MODIFIERS = /(?:(?:\b(?:export|function|let|const|var|static|readonly|public|private)|@inline|@lazy)\s+)*$/;
 
+export const placeOf = ({ range: { source, start } }: Node) => `${source.normalizedPath}:${source.lineAt(start)}`;
+
 /** An error that names a place in the source. */
-export function errorAt({ range: { source, start } }: Node, message: string): MachineFileError {
-  return new MachineFileError(`${message} (${source.normalizedPath}:${source.lineAt(start)})`);
+export function errorAt(node: Node, message: string): MachineFileError {
+  return new MachineFileError(`${message} (${placeOf(node)})`);
 }
 
 /** The comments right before a declared name. */

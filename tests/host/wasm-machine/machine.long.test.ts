@@ -158,6 +158,7 @@ describe("a source", { timeout: TIMEOUT }, () => {
   it.each([
     ["floating point", apply("n = <i32>(<f64>n * 1.5);")],
     ["allocates memory", apply("list.push(n);", "const list = new Array<i32>();")],
+    ["See apply (", apply("n = list.findIndex((each) => each > n);", "const list: StaticArray<i32> = [1, 2];")],
     ["imports", apply("n = now();", "declare function now(): i32;")],
     ["calls itself", apply("n = fib(n);", "function fib(k: i32): i32 { return k < 2 ? k : fib(k - 1) + fib(k - 2); }")],
     ["make its arrays smaller", apply("store<i32>(big + n, n);", "const big = memory.data(20000);")],

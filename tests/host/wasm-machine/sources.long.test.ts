@@ -87,6 +87,19 @@ describe("a typed source", () => {
       "next is marked as a timer or a query: export it (my machine.ts:2)",
       "/** @due run */ function next(): i64 { return 1; }",
     ],
+    [
+      "or write a loop. See rank (my machine.ts:4)",
+      `const scores = new StaticArray<i32>(4);
+      export function top(): i32 { return rank(); }
+      function rank(): i32 { return scores.sort((a, b) => b - a)[0]; }`,
+    ],
+    [
+      "See dim (my machine.ts:4), find (my machine.ts:5)",
+      `const levels = [1, 2, 3]; let sum = levels.reduce((all, each) => all + each, 0);
+      function twice(n: i32): i32 { return 2 * n; } function half(n: i32): i32 { return n / 2; }
+      class Lamp { dim(isUp: bool): void { const step = isUp ? twice : half; sum = step(sum); } }
+      export function find(isUp: bool): i32 { new Lamp().dim(isUp); return levels.findIndex((each) => each > sum); }`,
+    ],
   ])("is refused: %s", async (message, text) => {
     await expect(build(`${text}\nexport function run(): void {}`)).rejects.toThrow(message);
   });
