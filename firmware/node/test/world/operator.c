@@ -76,7 +76,9 @@ void upload_chunk(void) {
 /* A file holds only one earlier machine, and a board's log may need that of its present image. */
 int flash(board *own, uint32_t version) {
   if (!is_up(own) || own->image >= version) return 0;
-  const int has_older_log = raft(own)->last > 0 && (version_of(own) + 1 < version || own->node.upgrade.needs_snapshot);
+  /* An initial member keeps its first state once it has a term, even without an entry. */
+  const int has_log = raft(own)->last > 0 || (raft(own)->term > 0 && raft(own)->members > 0);
+  const int has_older_log = has_log && (version_of(own) + 1 < version || own->node.upgrade.needs_snapshot);
   if (has_older_log && !own->node.deployment.is_stalled) return 0;
   switch_off(own, 500);
   own->image = version;
