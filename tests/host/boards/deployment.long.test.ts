@@ -146,3 +146,15 @@ it("a leader catches up an empty voter that the majority needs after a switch, e
   lossy.mockRestore();
   expect(await three.commands.add({ amount: 1 }, { timeout: 30_000 })).toBe(1);
 });
+
+it("a leader catches up a voter that starts after an early snapshot, in a log that began with version 2", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const start = await cluster(false, third);
+  const pair = [await start(1), await start(2)];
+  for (const member of pair) await member.commands.add({ amount: 1 }, patient);
+  for (const member of pair) await member.node.snapshot();
+  await (await eventually("a follower", () => pair.find(({ node }) => !node.isLeader))).stop();
+  const three = await start(3);
+  expect(await three.commands.add({ amount: 1 }, { timeout: 30_000 })).toBe(3);
+});
