@@ -31,3 +31,23 @@ it("imported rows reach a report and the copy of a backup, each of them once", a
   expect(await reader.run(head, block("restore:"))).toBe("[ { body: 'old' }, { body: 'new' } ]");
   expect(await reader.run(head, block("count(*)").replace("data/", "copy/"))).toBe("2");
 });
+
+it("a state moves from memory to SQLite, as the refusal of its directory says", async () => {
+  const reader = new Reader({ "better-sqlite3": join(RUNTIMES_DIRECTORY, "node_modules/better-sqlite3") });
+  const output = await reader.run(
+    `import Database from "better-sqlite3";
+    import { defineDurableMachine, defineMachine, sqliteStore, startReplica } from "metalraft/replica";
+    const jobsInMemory = defineMachine({
+      name: "jobs",
+      initial: () => [{ body: "old" }],
+      commands: { push: (all, body) => all.push({ body }) },
+      queries: { all: (all) => all },
+    });`,
+    snippet("embedding", "roll back a command that throws"),
+    `await (await startReplica(jobsInMemory, { data: "data" })).stop();
+    await startReplica(jobs, { data: "data" }).catch((error) => console.log(error.message));`,
+    block("jobsInMemory"),
+    "console.log(await replica.queries.all()); await replica.stop();",
+  );
+  expect(output).toMatch(/holds the data of a machine in memory.*from memory to SQLite.*\n\[ { body: 'old' } \]$/);
+});

@@ -18,6 +18,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
+import { Connection } from "./connection.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
 import { isFatal } from "./failures.js";
@@ -105,6 +106,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       const { environment, file } = opened.get(db) as Opened;
       const { path } = file;
       await writeDurably(`${path}.new`, snapshot);
+      await expectDatabase(`${path}.new`, connect);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
       await replacing(path, async () => {
@@ -145,4 +147,21 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
   };
   return store;
+}
+
+/** Throws unless a restored file is a machine's database. Only the driver can tell, as it may be encrypted. */
+async function expectDatabase(path: string, connect: (file: string) => SqliteDatabase): Promise<void> {
+  try {
+    const connection = new Connection(connect(path));
+    try {
+      storedIndexOf(connection.raw);
+    } finally {
+      connection.close();
+    }
+  } catch (cause) {
+    const hint = "Check that all members run the same machine";
+    throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}), so ${FILE} is unchanged. ${hint}`);
+  } finally {
+    for (const suffix of ["-wal", "-shm"]) await rm(path + suffix, { force: true });
+  }
 }

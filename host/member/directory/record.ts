@@ -97,9 +97,14 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
     return this;
   }
 
+  /** Changes facts without a write. They become durable with the next {@link update}. */
+  stage(change: Partial<Facts>): void {
+    this.#facts = { ...this.#facts, ...change };
+  }
+
   /** Changes facts at once. Resolves when they are durable. */
   update(change: Partial<Facts>): Promise<void> {
-    this.#facts = { ...this.#facts, ...change };
+    this.stage(change);
     const write = async () => {
       const facts = this.#facts;
       await this.#file?.write(format(facts));

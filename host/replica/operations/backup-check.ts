@@ -20,6 +20,8 @@ import type { BackupContents } from "../parts.js";
 const SqliteHeader = { pageBytes: 16, pages: 28, size: 100 } as const;
 /** The CBOR major types of an array, a map and a tag. */
 const CONTAINER_TYPES = [4, 5, 6];
+/** The first byte of a CBOR array of two items. */
+const CBOR_PAIR = 0x82;
 
 /**
  * Reads a replica's backup to its end. Throws a StorageError if it is damaged or incomplete.
@@ -30,10 +32,7 @@ export function checkReplicaBackup(backup: BackupContents, machine?: Machine): v
   const label = decodeLabel(start, backup.name);
   const image = label && splitImage(start.subarray(label.bytes));
   if (label === undefined || image === undefined) throw incompleteBackup(backup.name);
-  const cursor = new Cursor(backup);
-  cursor.skip(label.bytes + image.configuration.length);
-  const head = decodeData(cursor.read(cursor.u32())) as { readonly deduplication?: boolean };
-  if (head.deduplication) for (let length = cursor.u32(); length > 0; length = cursor.u32()) cursor.skip(length);
+  const cursor = cursorAtState(backup, label.bytes + image.configuration.length);
   const stateBytes = cursor.left;
   if (label.isDurable) {
     if (stateBytes < databaseBytes(cursor.read(Math.min(stateBytes, SqliteHeader.size))))
@@ -42,12 +41,29 @@ export function checkReplicaBackup(backup: BackupContents, machine?: Machine): v
   cursor.skip(cursor.left);
 }
 
+/** Whether the state in a snapshot begins like a plain one. Throws if the snapshot is damaged. */
+export function holdsPlainState(snapshot: BackupContents): boolean {
+  const image = splitImage(snapshot.pieces().next().value ?? new Uint8Array(0));
+  if (image === undefined) throw incompleteBackup(snapshot.name);
+  const cursor = cursorAtState(snapshot, image.configuration.length);
+  const [pair, id] = cursor.read(Math.min(cursor.left, 6)).subarray(4);
+  return pair === CBOR_PAIR && id === 0;
+}
+
+function cursorAtState(contents: BackupContents, headOffset: number): Cursor {
+  const cursor = new Cursor(contents);
+  cursor.skip(headOffset);
+  const head = decodeData(cursor.read(cursor.u32())) as { readonly deduplication?: boolean };
+  if (head.deduplication) for (let length = cursor.u32(); length > 0; length = cursor.u32()) cursor.skip(length);
+  return cursor;
+}
+
 /** Skips the frames of a state if it is plain. The first frame of such a state is the CBOR of `[0, container]`. */
 function skipPlainState(cursor: Cursor): void {
   const prefixBytes = 3;
   const rest = cursor.u32() - prefixBytes;
   const [pair, id, container = 0] = cursor.read(prefixBytes);
-  if (rest < 0 || pair !== 0x82 || id !== 0 || !CONTAINER_TYPES.includes(container >> 5)) return;
+  if (rest < 0 || pair !== CBOR_PAIR || id !== 0 || !CONTAINER_TYPES.includes(container >> 5)) return;
   cursor.skip(rest);
   while (cursor.left > 0) cursor.skip(cursor.u32());
 }

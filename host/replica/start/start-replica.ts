@@ -17,6 +17,7 @@ import { checkReplicaBackup } from "../operations/backup-check.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
 import { prepareBundle } from "./kept-bundles.js";
+import { claimForKind } from "./machine-kind.js";
 import { startIn } from "./open-directories.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
@@ -59,9 +60,13 @@ async function openData(
 ): Promise<ReplicaData> {
   const { lockTimeout = 0, signal } = options;
   for (const deadline = PROCESS_RUNTIME.now() + lockTimeout; ; signal?.throwIfAborted()) {
+    let data: ReplicaData | undefined;
     try {
-      return await openDataDirectory(directory, machine, id);
+      data = await openDataDirectory(directory, machine, id);
+      claimForKind(directory, machine, data.record);
+      return data;
     } catch (error) {
+      data?.release?.();
       if (!(error instanceof DirectoryInUseError)) throw error;
       if (PROCESS_RUNTIME.now() >= deadline)
         throw new StorageError(`${error.message} ${lockHint(error, options)}`, error.file);
