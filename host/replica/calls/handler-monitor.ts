@@ -19,6 +19,9 @@ export interface HandlerMonitorOptions {
 }
 
 export class HandlerMonitor {
+  /** The command whose handler is on the stack. */
+  runningCommand: string | undefined;
+
   constructor(private readonly options: HandlerMonitorOptions) {}
 
   now(): number {
@@ -42,6 +45,20 @@ export class HandlerMonitor {
     if (!isBug(error)) return;
     const subject = `${kind} "${name}"`;
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
+  }
+
+  /** Reports a command that another one sends. Refusing it could end every member with an unhandled rejection. */
+  sending(name: string): void {
+    if (this.runningCommand === undefined) return;
+    const subject = `command "${this.runningCommand}"`;
+    const effect = `it sends the command "${name}", which then runs once for each member, and again after a replay`;
+    const hint = "Move the shared code into a function, and call that with the state";
+    this.#report(
+      "command-failed",
+      `${subject} sends`,
+      () => `${subject} has a bug: ${effect}. ${hint}`,
+      new Error(effect),
+    );
   }
 
   schemaFailed(failure: string, cause: unknown): void {

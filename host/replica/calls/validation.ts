@@ -42,7 +42,10 @@ export class Validation {
   ): CallFunction<Options & CallerOption> {
     const { handlers, limits, machine, stalls } = this.options;
     if (machine.inputs === undefined && machine.caller === undefined)
-      return (given, options) => next(given, options, given);
+      return (given, options) => {
+        if (kind === "command") handlers.sending(name);
+        return next(given, options, given);
+      };
     const subject = `${kind} "${name}"`;
     const schema = { kind: "schema", name } as const;
     const onBug = handlers.schemaFailed.bind(handlers);
@@ -77,6 +80,7 @@ export class Validation {
     };
     // Not async, which would cost each call another promise and two microtasks.
     return (given, all) => {
+      if (kind === "command") handlers.sending(name);
       try {
         const begun = handlers.now();
         const caller =

@@ -133,3 +133,30 @@ it("the counters show the timers and the keys", async () => {
   expect([overdueTimers, keyBytes, timerErrors.get("stall")]).toEqual([1, 515, timerRuns.get("stall")]);
   expect(timerErrors.get("stall")).toBeGreaterThan(3);
 });
+
+it.each([
+  ["without", {}],
+  ["with", { inputs: { inner: schemaOf((value) => Promise.resolve({ value }) as never) } }],
+])("a command that sends another gives a notice, %s schemas", async (_, more) => {
+  const cluster = new VirtualCluster(1);
+  let sent: Promise<unknown> | undefined;
+  const machine = defineMachine({
+    name: "nested",
+    initial: () => ({}),
+    ...more,
+    commands: {
+      inner() {},
+      outer(): void {
+        sent = replica.commands.inner(undefined as never);
+      },
+    },
+  });
+  const replica = await cluster.start(machine, 1);
+  await cluster.settle(replica.commands.outer());
+  await cluster.settle(sent as Promise<unknown>);
+  await cluster.sleep(60_000);
+  await cluster.settle(replica.commands.inner(undefined as never));
+  expect(cluster.notices.filter((text) => text.includes("sends"))).toEqual([
+    expect.stringMatching(/^command "outer" has a bug: it sends the command "inner".*handler-monitor\.test\.ts/s),
+  ]);
+});
