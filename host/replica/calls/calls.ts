@@ -1,6 +1,8 @@
 /** Puts together a replica's commands, queries, live queries and timers. */
 
 import type { Machine } from "../../machine/machine.js";
+import type { ReplicaRecord } from "../../member/directory/replica-record.js";
+import { isStoreFounded } from "../cluster/store-position.js";
 import type { KeySettings } from "../state/deduplication.js";
 import type { CallListeners } from "../state/interpreter.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
@@ -21,6 +23,7 @@ export interface CallsOptions
     Pick<HandlerMonitorOptions, "onThrow">,
     Pick<QueriesOptions, "replayEnd" | "onError" | "hasSynced" | "activationFailure" | "describeOutage"> {
   readonly machine: Machine;
+  readonly record: ReplicaRecord;
   /** Counts calls for the metrics. */
   readonly monitor: {
     wrap<Options>(kind: "command" | "query", name: string, call: CallFunction<Options>): CallFunction<Options>;
@@ -65,6 +68,7 @@ export class Calls implements CallListeners {
       limits,
       handlers,
       hasPrevious: interpreter.versions.hasEarlierCode,
+      isStoreFounded: isStoreFounded(options.record, interpreter),
     });
     const validation = new Validation({ machine, limits, handlers, stalls: options.stalls });
     this.#options = options;

@@ -140,3 +140,19 @@ it("a query builder that initial returns is run, like a promise", async () => {
   await cluster.start(storeWith({ open: () => file, initial: () => builder }), 1);
   expect(file.steps).toEqual(["create table"]);
 });
+
+it.each([
+  ["waits if its store is from before the founding", false],
+  ["needs no peer if its store is past the founding, even without a command", true],
+])("after a restart, a local query %s", async (_, isFounded) => {
+  const [cluster, files] = [new VirtualCluster(3), ledgers()];
+  const machine = durableJournal(files);
+  const replicas = await cluster.startAll(machine);
+  for (const replica of replicas) await cluster.settle(replica.queries.lines());
+  for (const replica of replicas) await cluster.settle(replica.stop());
+  if (!isFounded) files(1).index = 1;
+  const replica = await cluster.start(machine, 1);
+  const query = replica.queries.lines(undefined, { consistency: "local", timeout: 1000 });
+  const outcome = await cluster.settle(query.catch((error: Error) => error.message));
+  expect(outcome).toEqual(isFounded ? [] : expect.stringContaining("has not caught up yet"));
+});
