@@ -50,6 +50,8 @@ export type ProgramFactory = (process: MemberProcess) => Program;
 /** A member's machine, as the workload and the operator see it. */
 export interface MemberHost {
   readonly id: number;
+  /** Whether its next process runs the new program. */
+  readonly isUpgraded: boolean;
   /**
    * The host's state. `leaving`: the operator is removing it. `retired`: it is gone. `former`: it runs in an earlier
    * cluster.

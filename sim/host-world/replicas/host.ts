@@ -38,6 +38,7 @@ interface Process {
   readonly incarnation: Incarnation;
   readonly ended: Promise<void>;
   readonly resolveEnded: () => void;
+  readonly isUpgraded: boolean;
   replica?: RunningReplica;
   store?: SimulatedStore;
   isUp: boolean;
@@ -164,7 +165,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     const ended = new Promise<void>((resolve) => {
       resolveEnded = resolve;
     });
-    return { incarnation, ended, resolveEnded, isUp: false };
+    return { incarnation, ended, resolveEnded, isUpgraded: this.isUpgraded, isUp: false };
   }
 
   async #start(process: Process, isRestart: boolean): Promise<void> {
@@ -266,8 +267,16 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     else if (this.#wasDamaged || this.volume.isDamaged || (this.#hasLostRecord && error instanceof LostDataError)) {
       this.isLost = true;
       this.world.lose(this);
-    } else if (!isJoining || !(error instanceof RaftError))
-      this.world.violate("members run", `member ${this.id} ${what}: ${reasonOf(error)}`);
+    } else if (!isJoining || !(error instanceof RaftError)) {
+      if (this.#lacksActiveVersion(process, error)) this.isUpgraded = true;
+      else this.world.violate("members run", `member ${this.id} ${what}: ${reasonOf(error)}`);
+    }
     this.end("kill");
+  }
+
+  /** Whether the old program has met the new version. Neither a founding nor an activation waits for a latecomer. */
+  #lacksActiveVersion(process: Process, error: unknown): boolean {
+    const isOutdated = !process.isUpgraded && this.world.hosts.some(({ isUpgraded }) => isUpgraded);
+    return isOutdated && reasonOf(error).includes("the cluster runs version");
   }
 }

@@ -212,7 +212,8 @@ class Run {
     const observed = new ObservedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
     this.#machines.set(process.id, observed);
     const replaced = (index: number, _: unknown, version: number) => {
-      this.#isFounded = true;
+      // A restarted member also shows a durable store that has only the entries before the founding.
+      this.#isFounded ||= this.#world.hosts.some(({ replica }) => (replica?.version ?? 0) > 0);
       void observed.replaced(index, version);
     };
     const started: Program["started"] = (replica, runtime) => {

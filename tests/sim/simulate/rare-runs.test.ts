@@ -1,13 +1,14 @@
 /** Rare situations of cluster runs, in which the machine is not to blame. Each is staged, because any change gives a seed another run. */
 
-import { expect, it, onTestFinished } from "vitest";
-import type { Machine } from "../../../host/index.js";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { defineDurableMachine, type Machine, sqliteStore } from "../../../host/index.js";
 import type { MemberProcess } from "../../../sim/host-world/replicas/context.js";
 import type { ReplicaHost } from "../../../sim/host-world/replicas/host.js";
 import { ReplicaWorld } from "../../../sim/host-world/replicas/replica-world.js";
 import { drawPlan } from "../../../sim/simulate/cluster/plan.js";
 import { runPlan } from "../../../sim/simulate/cluster/run.js";
 import { checkSimulation } from "../../../sim/simulate/options.js";
+import { openDatabase, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { keeper, none } from "./support.js";
 
 const machine = keeper(none) as Machine;
@@ -68,4 +69,44 @@ it("an upgrade waits until the cluster is founded", async () => {
   const upgrade = { kind: "upgrade", at: 0 } as const;
   const result = await runPlan(simulation, { ...plan, duration: 1000, steps: [upgrade, upgrade] });
   expect(result).toMatchObject({ finding: undefined, plan: { steps: [] }, lastUpgradeAt: expect.any(Number) });
+});
+
+it("a member that comes late with the old program, and meets the new version, is upgraded", async () => {
+  const next = { ...machine, version: 2 };
+  const programOf = ({ isUpgraded }: MemberProcess) => ({ machine: isUpgraded ? next : machine, observer: {} });
+  const world = new ReplicaWorld(plan.settings, programOf, undefined);
+  onTestFinished(() => world.close());
+  const until = (isReached: () => boolean) =>
+    world.stepUntil(() => (isReached() ? undefined : String(isReached)), 30e6, String);
+  const latecomer = world.hosts[2] as ReplicaHost;
+  for (const host of world.hosts) host.isUpgraded = host !== latecomer;
+  world.begin();
+  latecomer.pause(2e6);
+  await until(() => latecomer.up?.version === 2);
+  expect(world.violation?.detail).toBeUndefined();
+});
+
+it("a durable store that has only the entries before the founding lets no upgrade begin", async ({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  const old = defineDurableMachine({ name: "kept", ...sqliteStore(openDatabase), commands: { keep: none } }) as Machine;
+  const simulation = checkSimulation({ ...old, version: 2 }, { ...options, upgradeFrom: old, view: () => 0 });
+  const { step } = ReplicaWorld.prototype;
+  let restarts = 0;
+  // Kills each member that is about to found the cluster, for as long as the plan's steps last.
+  const spy = vi.spyOn(ReplicaWorld.prototype, "step").mockImplementation(function (this: ReplicaWorld) {
+    for (const host of this.milliseconds < 3000 ? this.hosts : []) {
+      if (
+        host.up?.node.isLeader !== true ||
+        Reflect.get(host.up.operations, "context").interpreter.completedIndex === 0
+      )
+        continue;
+      host.end("kill");
+      restarts++;
+    }
+    return step.call(this);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const result = await runPlan(simulation, { ...plan, duration: 3000, steps: [{ kind: "upgrade", at: 2900 }] });
+  expect(restarts).toBeGreaterThan(0);
+  expect(result).toMatchObject({ finding: undefined, plan: { steps: [] } });
 });
