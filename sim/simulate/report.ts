@@ -40,6 +40,8 @@ export interface FailedRun extends Description {
   readonly finding: Finding;
   /** Whether the budget of shrinking has run out, so that a smaller run may exist. */
   readonly isCutShort: boolean;
+  /** The failure that the search has found, if shrinking has arrived at another. */
+  readonly original?: Finding | undefined;
 }
 
 /** How many steps a report shows from the start and from the end of a long run. */
@@ -51,6 +53,16 @@ const MAX_STATES = 400;
 const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 16_384 };
 /** Matches the bytes of a Uint8Array, as `inspect` lists them with {@link STATE_FORMAT}. */
 const LISTED_BYTES = /(?<=Uint8Array\(\d+\) \[\n)( +)[\d,\s]*\d(?=\n *\])/g;
+
+/** Matches what tells two findings of one rule apart, whatever their inputs: the call's name and the frames. */
+const MARKS = /(?<=^.*)(?:command|query) "[^"]*"|(?<=\n +)at .*:\d+:\d+\)?(?=\n|$)/g;
+
+/** Adds to a shrunk run the finding that shrinking began with, unless that is the same failure. */
+export function withOriginal(run: FailedRun, original: Finding): FailedRun {
+  const { rule, text } = run.finding;
+  const isSame = rule === original.rule && (original.text.match(MARKS) ?? []).every((mark) => text.includes(mark));
+  return isSame ? run : { ...run, original };
+}
 
 /** The text that explains a failure, with the steps that lead to it. */
 export function explain(machine: string, run: FailedRun): string {
@@ -76,6 +88,7 @@ export function explain(machine: string, run: FailedRun): string {
     ...lines,
     ...(run.isCutShort ? ["The budget of shrinking has ended, so a smaller run may fail too."] : []),
     ...changeLines(run.change),
+    ...(run.original ? ["", `Before shrinking, the run failed in another way: ${run.original.text}`] : []),
     "",
     `To keep it as a test, add to examples: ${run.example}`,
   ].join("\n");

@@ -13,7 +13,7 @@ import { EPOCH } from "../environment/environment.js";
 import { sourceOf } from "../examples.js";
 import { InputShrinker } from "../inputs/shrinker.js";
 import type { Simulation } from "../options.js";
-import type { FailedRun } from "../report.js";
+import { type FailedRun, withOriginal } from "../report.js";
 import { audit, explainSolo } from "../solo/shrink.js";
 import { SETUP_INDEX, type SoloStep } from "../solo/steps.js";
 import { exampleOfPlan, planOfExample } from "./example.js";
@@ -66,7 +66,7 @@ export async function explainCluster(simulation: Simulation, failed: RunResult):
   if (alone !== undefined && alone.finding?.rule === failed.finding?.rule)
     return (await explainSolo(simulation, alone, "audit")) as FailedRun;
   const { isCutShort, result } = await shrinkWithLessOvertime(simulation, failed);
-  return reportCluster(simulation, result, isCutShort);
+  return withOriginal(await reportCluster(simulation, result, isCutShort), failed.finding as Finding);
 }
 
 export async function reportCluster(simulation: Simulation, result: RunResult, isCutShort = false): Promise<FailedRun> {

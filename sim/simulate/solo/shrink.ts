@@ -10,7 +10,7 @@ import { startStopwatch } from "../environment/real-time.js";
 import { formatDuration } from "../failure-file.js";
 import { InputShrinker } from "../inputs/shrinker.js";
 import type { Simulation } from "../options.js";
-import type { FailedRun } from "../report.js";
+import { type FailedRun, withOriginal } from "../report.js";
 import { PACES } from "./pace.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
@@ -48,6 +48,11 @@ export async function explainSolo(
     const again = await audit(stricter, failed.steps);
     if (again.finding?.rule === SHARING_RULE) return explainSolo(stricter, again, "audit");
   }
+  const run = await reportShrunk(simulation, failed, mode);
+  return run && withOriginal(run, failed.finding as Finding);
+}
+
+async function reportShrunk(simulation: Simulation, failed: SoloResult, mode: Mode): Promise<FailedRun | undefined> {
   const { isCutShort, shrunk } = await shrink(simulation, failed, mode);
   const audited = mode === "audit" ? shrunk : await audit(simulation, shrunk.steps);
   // A disagreement has happened, even if a variable of the module keeps it from happening again.

@@ -376,3 +376,32 @@ it("an object of the module is named although the state holds it at many paths",
   const { rule } = await failureOf(simulate(machine, { generate: { tag: (random) => random.below(20) } }));
   expect(rule).toBe("members share nothing");
 });
+
+describe("a report also names the failure before shrinking", () => {
+  const messageWith = async (atZero: (state: { zeros: number }) => unknown) => {
+    const machine = defineMachine({
+      name: "two bugs",
+      initial: () => ({ zeros: 0, calls: 0 }),
+      commands: {
+        put(state, value: number) {
+          if (value === 0) atZero(state);
+          if (++state.calls === 3) Reflect.get(state, "missing").first();
+        },
+      },
+    });
+    const generate = { put: (random: Random) => random.below(1e9) };
+    const invariants = { "no zero": ({ zeros }: { zeros: number }) => zeros === 0 };
+    return (await failureOf(simulate(machine, { ...BRIEF, generate, invariants, seed: 1 }))).message;
+  };
+
+  it("if shrinking arrives at another rule, or at another error", async () => {
+    expect(await messageWith((state) => state.zeros++)).toMatch(/"no zero".*Before shrinking.*'first'/s);
+    expect(await messageWith((state) => Reflect.get(state, "missing").second())).toMatch(
+      /'second'.*Before shrinking.*'first'/s,
+    );
+  });
+
+  it("but not if the failure stays the same", async () => {
+    expect(await messageWith(none)).not.toContain("Before shrinking");
+  });
+});
