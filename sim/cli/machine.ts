@@ -12,6 +12,7 @@ import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js
 import { runWorkers } from "../campaign/pool.js";
 import { mergeCoverage } from "../simulate/checks/coverage.js";
 import { warningsOf } from "../simulate/checks/warnings.js";
+import { Heartbeat } from "../simulate/environment/heartbeat.js";
 import { type Failure, failureOfCoverage, writeFailure } from "../simulate/failure.js";
 import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
 import { plural } from "../simulate/report.js";
@@ -26,6 +27,12 @@ import { Progress } from "./progress.js";
 const DEFAULT_RUNS = 200;
 const MINUTE = 60_000;
 const COUNT_WIDTH = 12;
+const CHECK_MS = 100;
+/** The checks without a heartbeat after which a worker loops. They are not timed: a process may be suspended. */
+const MAX_CHECKS = 100;
+/** The ms that a looping worker gets to end. */
+const KILL_MS = 3000;
+const LOOP_RULE = "machines respond";
 const MODULE_HINT = "give a module that exports the machine";
 
 /** The output of `metalraft sim --machine --json`. */
@@ -106,7 +113,8 @@ export async function simulateMachine(
   if (failure === undefined) return sayMachineReport({ ...totals, failures: [] }, flags);
   const { explanation, rule, seed } = failure;
   const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
-  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs ${failure.file === undefined ? summary.runs : 1}${same}`;
+  const needed = failure.file === undefined && rule !== LOOP_RULE ? summary.runs : 1;
+  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs ${needed}${same}`;
   const path = saveFailure(failure, flags.out);
   if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
   sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
@@ -185,6 +193,29 @@ function saveFailure(failure: Failure, directory: string): string | undefined {
   return writeFailure(failure, directory);
 }
 
+/** Waits for the workers, unless one of them loops. Its failure is then the result. */
+async function findLoop(heartbeats: readonly Heartbeat[], workers: Promise<void>): Promise<Failure | undefined> {
+  const watches = heartbeats.map((heartbeat) => ({ heartbeat, beats: 0, checks: 0 }));
+  let timer: NodeJS.Timeout | undefined;
+  const looping = new Promise<Heartbeat>((resolve) => {
+    timer = setInterval(() => {
+      for (const watch of watches) {
+        const { beats } = watch.heartbeat;
+        watch.checks = beats !== 0 && beats === watch.beats ? watch.checks + 1 : 0;
+        watch.beats = beats;
+        if (watch.checks === MAX_CHECKS) resolve(watch.heartbeat);
+      }
+    }, CHECK_MS);
+  });
+  const stuck = await Promise.race([workers, looping]).finally(() => clearInterval(timer));
+  if (stuck === undefined) return undefined;
+  const place = stuck.subject === undefined ? "before its first call" : `in or after ${stuck.subject}`;
+  const explanation =
+    `A run has been blocked for ${(MAX_CHECKS * CHECK_MS) / 1000} s, ${place}.\n` +
+    "  Look for an endless loop. If an input bounds a loop, limit that input in its schema.";
+  return { seed: stuck.seed, rule: LOOP_RULE, explanation, file: undefined };
+}
+
 /** Runs workers until all have ended, or one has a failure. */
 async function searchInWorkers(
   task: WorkerTask,
@@ -195,11 +226,12 @@ async function searchInWorkers(
   const found = new AbortController();
   let first: Failure | undefined;
   let all: Pick<WorkerReport, "machine" | "coverage"> | undefined;
-  await runWorkers<WorkerReport>({
+  const heartbeats = Array.from({ length: jobs }, () => new Heartbeat());
+  const workers = runWorkers<WorkerReport>({
     script: new URL("../simulate/worker.js", import.meta.url),
     jobs,
     signal: found.signal,
-    dataOf: () => task,
+    dataOf: (worker) => ({ ...task, heartbeat: heartbeats[worker]?.memory }),
     onReport({ coverage, failure, machine, summary }) {
       all = { machine, coverage: mergeCoverage(all?.coverage ?? coverage, coverage) };
       addSummary(total, summary);
@@ -212,6 +244,14 @@ async function searchInWorkers(
       throw /Unknown file extension(?!.*tsx)/.test(reason) ? new UsageError(`${reason}: ${MODULE_HINT}`) : error;
     },
   });
+  const loop = await findLoop(heartbeats, workers);
+  if (loop !== undefined) {
+    found.abort();
+    // A worker that loops in native code, as in SQL, cannot be ended, and even `process.exit` would wait for it.
+    const timer = setTimeout(() => process.kill(process.pid, "SIGKILL"), KILL_MS);
+    void workers.finally(() => clearTimeout(timer));
+    return first ?? loop;
+  }
   if (first !== undefined || all === undefined) return first;
   total.warnings = warningsOf(all.coverage, total).map(({ text }) => text);
   return failureOfCoverage(all.machine, task.seed, all.coverage);

@@ -4,6 +4,7 @@ import { noteCall, noteWarning } from "./checks/coverage.js";
 import { drawPlan, type Plan } from "./cluster/plan.js";
 import { runPlan } from "./cluster/run.js";
 import { explainCluster, reportCluster } from "./cluster/shrink.js";
+import { Heartbeat } from "./environment/heartbeat.js";
 import { realTime, startStopwatch, yieldToEventLoop } from "./environment/real-time.js";
 import { intercepted } from "./environment/sources.js";
 import { noteInvalidCall, readExamples } from "./examples.js";
@@ -104,6 +105,7 @@ export class Search {
     const failure = budget && (await this.#runSolos(seed, budget, summary));
     if (failure !== undefined) return failure;
     const start = realTime();
+    Heartbeat.own?.noteRun(seed);
     const run = await this.#inTurn(() => this.#runCluster(drawPlan(this.simulation, seed), summary));
     this.#lastClusterMs = realTime() - start;
     return run && failureOf(this.simulation.machine.name, seed, run);

@@ -4,6 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { SimulateOptions } from "./api.js";
 import type { Coverage } from "./checks/coverage.js";
 import { seedOfRun } from "./cluster/focus.js";
+import { Heartbeat } from "./environment/heartbeat.js";
 import { realTime } from "./environment/real-time.js";
 import type { Failure } from "./failure.js";
 import { loadSimulation } from "./machine-file.js";
@@ -22,6 +23,11 @@ export interface WorkerTask {
   readonly taken: BigInt64Array;
 }
 
+export interface WorkerData extends WorkerTask {
+  /** The memory of the worker's {@link Heartbeat}. */
+  readonly heartbeat: SharedArrayBuffer;
+}
+
 export interface WorkerReport {
   readonly machine: string;
   /** The goals that none of this worker's runs has reached so far. */
@@ -30,9 +36,10 @@ export interface WorkerReport {
   readonly failure: Failure | undefined;
 }
 
-const { deadline, file, givenRuns, overrides, runs, seed, taken }: WorkerTask = workerData;
+const { deadline, file, givenRuns, heartbeat, overrides, runs, seed, taken }: WorkerData = workerData;
 const simulation = await loadSimulation(file, overrides);
 const { coverage, machine } = simulation;
+new Heartbeat(heartbeat).start(seed);
 const search = await Search.start(simulation, { runs: givenRuns, deadline: realTime() + deadline - Date.now() });
 const takeRun = () => Number(Atomics.add(taken, 0, 1n));
 const first = takeRun();

@@ -6,6 +6,7 @@ import { type Arguments, type Call, copyValue } from "../calls.js";
 import { settle } from "../maybe-async.js";
 import { type Environment, within, withinAsync } from "./environment.js";
 import { unlessHanging } from "./hangs.js";
+import { Heartbeat } from "./heartbeat.js";
 import { isConnection, overrideFunctions, setRowOrder } from "./sqlite.js";
 
 type Handler = (state: unknown, input: unknown, context?: CommandContext | QueryContext) => unknown;
@@ -32,6 +33,7 @@ export function invoke(
   { caller, input }: Arguments,
   context: CommandContext | undefined,
 ): MaybePromise<Outcome> {
+  Heartbeat.own?.noteCall(kind, name);
   const handlers = handlersOf(machine, kind);
   const handler = handlers[name] as Handler;
   const third = machine.caller === undefined ? context : { ...context, caller: copyValue(caller) };

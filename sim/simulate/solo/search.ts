@@ -3,6 +3,7 @@
 import { Random } from "../../base/random.js";
 import { showOutcome } from "../checks/agreement.js";
 import { noteRead } from "../checks/unchecked-reads.js";
+import { Heartbeat } from "../environment/heartbeat.js";
 import { startStopwatch } from "../environment/real-time.js";
 import { isConnection } from "../environment/sqlite.js";
 import type { Simulation } from "../options.js";
@@ -122,6 +123,7 @@ export class SoloSearch {
 
   async #try(seed: number, isLate: () => boolean, totals: SimulationSummary): Promise<FailedRun | undefined> {
     const { isSqlite, simulation } = this;
+    Heartbeat.own?.noteRun(seed);
     if (isSqlite && this.#runs === 0) {
       // The first comparison must come before a fast run has filled the module's variables.
       const start = await this.#run(new DrawnSteps(simulation, seed, (steps) => steps >= ROW_ORDER.steps), "compared");

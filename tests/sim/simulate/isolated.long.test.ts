@@ -97,3 +97,8 @@ it.each([
 ])("%s is refused as machineFile", (file, reason) => {
   expect(outputOf(inMemory("", "1"), ["test.mjs", file])).toContain(reason);
 });
+
+it("the command line ends a command that loops, and names its seed", () => {
+  const output = outputOf(inMemory("while (key === 7);", "1"), SIM);
+  expect(output).toMatch(/in or after command "keep".*--seed (\d+) --runs 1\nFAILED: seed \1 breaks machines respond/s);
+}, 120_000);
