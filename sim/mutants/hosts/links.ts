@@ -16,6 +16,10 @@ const ROWS = [
     WINDOW, "Math.min(this.#bytes, this.maxBytes,", "Math.min(this.maxBytes,"],
   ["jitter-shrinks-the-window", "A short delay does not count as a queue.",
     WINDOW, "BASE_BYTES * this.#downloads.size)", "0)"],
+  ["late-copy-overtakes-the-window", "The fragment of a repeated fetch does not show that others are lost.",
+    WINDOW, "isRepeat ? Math.min(position, this.arrived + size) : position", "position"],
+  ["reordered-fetches-count-as-lost", "A fragment may queue behind those that were fetched just after it.",
+    DOWNLOAD, " || window.mayBeQueued(fetched, now())", ""],
   ["first-fragment-is-sent-once", "A payload is offered until it is fetched.",
     "host/transport/requests/channel.ts", "payload.length <= fragmentBytes) return", "fragmentBytes > 0) return"],
   ["copy-waits-after-each-piece", "One response carries many pieces of a state.",
@@ -34,6 +38,7 @@ export const LINK_MUTANTS: readonly HostMutant[] = ROWS.map(([name, rule, file, 
   tests: [
     "tests/sim/host-world/transfers.test.ts",
     "tests/host/transport/requests/slow-links.test.ts",
+    "tests/bench/links/random.test.ts",
     "tests/bench/links/links.test.ts",
   ],
 }));

@@ -18,8 +18,11 @@ export interface LinkShape {
   /** In ms. */
   readonly roundTrip: number;
   readonly tcp?: Partial<TcpLimits>;
-  /** Each datagram takes up to `jitter` ms longer, and `loss` is the share that never arrives. */
-  readonly udp?: { readonly jitter: number; readonly loss: number };
+  /**
+   * Each datagram takes up to `jitter` ms longer, and `loss` is the share that never arrives. With `queueBytes`, a
+   * router drops each datagram that finds more bytes waiting.
+   */
+  readonly udp?: { readonly jitter: number; readonly loss: number; readonly queueBytes?: number };
 }
 
 /** One direction between two members. */
@@ -98,9 +101,11 @@ export class Links {
   }
 
   #cross(direction: Direction, to: NodeId, bytes: Uint8Array): void {
-    const { roundTrip, udp: { jitter, loss } = { jitter: 0, loss: 0 } } = this.shape;
+    const { roundTrip, udp } = this.shape;
+    const { jitter = 0, loss = 0, queueBytes = Number.POSITIVE_INFINITY } = udp ?? {};
     const draw = () => this.random.next() / 2 ** 32;
     this.bytes += bytes.length;
+    if (direction.freeAt - this.queue.now > this.#timeOf(queueBytes)) return;
     direction.freeAt = Math.max(direction.freeAt, this.queue.now) + this.#timeOf(bytes.length);
     if (draw() < loss) return;
     const arrival = Math.ceil(direction.freeAt + (roundTrip / 2 + jitter * draw()) * MICROSECONDS);
