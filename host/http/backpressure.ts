@@ -45,7 +45,10 @@ function checkLater({ runtime }: ClientResources, check: (isNodeBusy: boolean) =
   return runtime.after(SLOW_CLIENT_MS, () => check(runtime.now() - due > LATE_MS));
 }
 
-/** The memory of a request's body or message, from its first byte until {@link release}. */
+/**
+ * The memory of a request's body or message, from its first byte until {@link release}. A large body is charged either
+ * for what has arrived, or for its whole length. It keeps the latter grant only while it makes progress.
+ */
 export class Inbox {
   #transfer: Transfer | undefined;
   #arrived = 0;
@@ -53,6 +56,7 @@ export class Inbox {
   #granted = 0;
   /** The number of arrived bytes at which the body asks for room for the rest. */
   #deposit = DEPOSIT_BYTES;
+  /** Cancels the only timer: a granted body's next check of progress, or the end of a complete body's turn. */
   #cancelTimer: (() => void) | undefined;
 
   constructor(private readonly resources: ClientResources) {}
@@ -136,14 +140,21 @@ export interface Sink {
 /** The writing side of a response. A response for which there is no room is broken off. */
 export abstract class Outbox {
   stalledReaderMs = STALLED_READER_MS;
+  /** Created at its first use, and released when the sink closes. */
   #transfer: Transfer | undefined;
+  /** The memory that the writer has reserved with {@link retain}; 0 from {@link end} on. */
   #retained = 0;
+  /** The last charge: the larger of `#retained` and the unsent bytes, or 0 if that is free of charge. */
   #charged = 0;
   /** The size with which the response last fitted among the lasting reservations. */
   #lasting = 0;
+  /** Whether a charged write was flushed since the last check. */
   #hasProgressed = false;
+  /** The ms for which checks have found unsent bytes and no progress. Any other check resets it. */
   #stalledMs = 0;
+  /** The ms for which checks have found a charge. It returns to 0 with `#charged`, as `#lasting` does. */
   #chargedMs = 0;
+  /** Cancels the next check of progress, which an open response has exactly while `#charged` is above 0. */
   #cancelTimer: (() => void) | undefined;
 
   constructor(
