@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { NodeId } from "../traits/transport.js";
-import { formatAddress, parseAddress } from "../transport/address.js";
+import { formatAddress, isWildcard, parseAddress } from "../transport/address.js";
 import {
   decodeResponse,
   encodeRequest,
@@ -14,8 +14,6 @@ import {
   RpcKind,
 } from "../transport/udp/rpc-format.js";
 import { decodeDatagram, encodeDatagram } from "../transport/udp/udp-frame.js";
-
-export const WILDCARDS = ["0.0.0.0", "::"];
 
 /** The sender of a discovery, whose socket is not the member's own. No route to the member may lead there. */
 const NOBODY = 0xffffffff;
@@ -79,7 +77,7 @@ export async function search({ cluster, host, id, port }: SearchOptions): Promis
   // 255.255.255.255 would leave by the default route alone, which may be a VPN or a cable.
   const targets = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
-    .filter(({ address, family }) => family === "IPv4" && (WILDCARDS.includes(host) || address === host))
+    .filter(({ address, family }) => family === "IPv4" && (isWildcard(host) || address === host))
     .map(({ address, netmask }) => broadcastOf(address, netmask));
   const found = new Set<string>();
   const socket = createSocket("udp4", (datagram, from) => {

@@ -7,11 +7,11 @@ import type { MemberNotice } from "../member/notices.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
-import { formatAddress, parseAddress } from "../transport/address.js";
+import { formatAddress, isWildcard, parseAddress } from "../transport/address.js";
 import type { RpcClient } from "../transport/udp/rpc-client.js";
 import { LEARNER_SUFFIX, RpcKind } from "../transport/udp/rpc-format.js";
 import type { UdpTransport } from "../transport/udp/udp.js";
-import { discover, WILDCARDS } from "./discovery.js";
+import { discover } from "./discovery.js";
 
 /** The wait for a response, and the pause after a refusal, in ms. */
 const ATTEMPT_MS = 1000;
@@ -51,7 +51,7 @@ async function attempt(contact: string, { rpc, transport }: JoinOptions): Promis
   const found = await discover(contact, transport.cluster);
   if (found === undefined) return `no member answers at ${contact}: check the address, and the cluster's id`;
   const { host, port } = parseAddress(transport.address);
-  const own = formatAddress(WILDCARDS.includes(host) ? found.localHost : host, port);
+  const own = formatAddress(isWildcard(host) ? found.localHost : host, port);
   const request = (to: NodeId, address: string) => {
     transport.addPeer(to, address);
     return rpc.request({

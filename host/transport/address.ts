@@ -49,6 +49,11 @@ export function checkBrackets(host: string): string | undefined {
   return inner === undefined ? undefined : `the host to listen on is ${host}: write it without brackets, as ${inner}`;
 }
 
+/** Whether a host is the usual spelling of all interfaces. It says where to listen, and no peer can connect to it. */
+export function isWildcard(host: string): boolean {
+  return host === "0.0.0.0" || host === "::";
+}
+
 /** Formats an address so that {@link parseAddress} can read it. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;

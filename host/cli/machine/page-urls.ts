@@ -1,8 +1,8 @@
 /** The URLs at which other devices reach a port of this computer. */
 
 import { networkInterfaces } from "node:os";
-import { broadcastOf, WILDCARDS } from "../../boards/discovery.js";
-import { formatAddress, type SocketAddress } from "../../transport/address.js";
+import { broadcastOf } from "../../boards/discovery.js";
+import { formatAddress, isWildcard, type SocketAddress } from "../../transport/address.js";
 
 /**
  * The URLs at which other devices reach a port. A wildcard stands for this computer's address in the boards' network,
@@ -15,7 +15,7 @@ export function pageUrls(
   interfaces = networkInterfaces(),
 ): string[] {
   const urlOf = (name: string) => `http://${formatAddress(name, port)}/`;
-  if (!WILDCARDS.includes(host)) return [urlOf(host)];
+  if (!isWildcard(host)) return [urlOf(host)];
   const all = Object.values(interfaces)
     .flatMap((addresses) => addresses ?? [])
     .filter(({ family, internal }) => family === "IPv4" && !internal);

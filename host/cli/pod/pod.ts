@@ -16,6 +16,7 @@ import { Pod } from "../../server/pod/pod.js";
 import { NUMBER, StatefulSet } from "../../server/pod/stateful-set.js";
 import { PodVolume } from "../../server/pod/volume.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { isWildcard } from "../../transport/address.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { restoreFile } from "../admin/restore.js";
@@ -49,7 +50,6 @@ Surplus pods leave the cluster before they stop, and revert a scale-down that wo
 /** ms between two reads of the password file, which the kubelet renews when its secret changes. */
 const PASSWORD_POLL_MS = 1000;
 const MAX_SCALE_DOWN_TIMEOUT_S = 2 ** 31 - 1;
-const ALL_INTERFACES = ["::", "0.0.0.0"];
 const LOOPBACK = "127.0.0.1";
 
 interface PodFlags extends NodeFlags, TlsFlags, UserFlags {
@@ -174,7 +174,7 @@ async function live(
       deleteTree: (path) => rm(path, { recursive: true, force: true }),
       createdAt: (directory) => statSync(directory).birthtimeMs,
     }),
-    self: { host: ALL_INTERFACES.includes(host) ? LOOPBACK : host, port: httpPort },
+    self: { host: isWildcard(host) ? LOOPBACK : host, port: httpPort },
     replicas: kubernetes === undefined ? async () => undefined : replicasReader(kubernetes, set.name, log),
     scale: kubernetes && scaler(kubernetes, set.name, log),
     scaleDownTimeout: flags.scaleDownTimeout,

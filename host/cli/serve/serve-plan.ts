@@ -2,12 +2,9 @@
 
 import type { NodeRecord } from "../../member/directory/node-record.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
-import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
+import { formatAddress, isWildcard, parseAddress, type SocketAddress } from "../../transport/address.js";
 import { type MemberFlag, member, type ServiceAddress } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
-
-/** Hosts that mean all interfaces; nobody can connect to these. */
-const ALL_INTERFACES = ["0.0.0.0", "::"];
 
 export interface ServeAddressFlags {
   readonly id: number;
@@ -76,7 +73,7 @@ function planMember({ http, id, listen }: ServeAddressFlags, members: readonly M
 
 /** The only member of a new cluster. */
 function soleMember({ advertise, id, priority = 0 }: ServeAddressFlags, listen: SocketAddress, http: SocketAddress) {
-  if (advertise === undefined && [listen, http].some(({ host }) => ALL_INTERFACES.includes(host))) {
+  if (advertise === undefined && [listen, http].some(({ host }) => isWildcard(host))) {
     throw new UsageError("other nodes cannot connect to all interfaces: say where they find this one with --advertise");
   }
   if (advertise !== undefined && !advertise.includes(",http=")) {

@@ -6,13 +6,12 @@
 import { isIP } from "node:net";
 import * as v from "#included/valibot";
 import { AdminClient, type AdminTransport, usable } from "../../../client/admin-client.js";
-import { formatAddress, type SocketAddress } from "../../../transport/address.js";
+import { formatAddress, isWildcard, type SocketAddress } from "../../../transport/address.js";
 import { parseMemberAddress } from "../../cluster/member-address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 2000;
 const TIMEOUT_MS = 2000;
-const ALL_INTERFACES = ["::", "0.0.0.0"];
 
 const statusSchema = v.object({ id: v.number(), cluster: v.string() });
 
@@ -73,9 +72,8 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   #command(configured: string): string {
     const { http, id, listen } = this.#options;
     const known = [listen, http, ...usable(parseMemberAddress(configured).raft)].map(({ host }) => host);
-    const host = known.find((one) => !ALL_INTERFACES.includes(one)) ?? "HOST";
-    const addressOf = (own: SocketAddress) =>
-      formatAddress(ALL_INTERFACES.includes(own.host) ? host : own.host, own.port);
+    const host = known.find((one) => !isWildcard(one)) ?? "HOST";
+    const addressOf = (own: SocketAddress) => formatAddress(isWildcard(own.host) ? host : own.host, own.port);
     // The others could not forward the request if this node leads.
     return `metalraft add ${id}=${addressOf(listen)},http=${addressOf(http)} --node ${addressOf(http)}`;
   }
@@ -85,7 +83,6 @@ export class OwnAddressMonitor extends PeriodicMonitor {
 function isAt(listening: SocketAddress, text: string | undefined): boolean {
   const [address] = usable(text ?? null);
   if (address === undefined || address.port !== listening.port) return false;
-  const isKnown =
-    [address, listening].every(({ host }) => isIP(host) !== 0) && !ALL_INTERFACES.includes(listening.host);
+  const isKnown = [address, listening].every(({ host }) => isIP(host) !== 0) && !isWildcard(listening.host);
   return !isKnown || address.host === listening.host;
 }
