@@ -6,6 +6,8 @@ const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 const PATH_ENDS = 8;
 /** The number of values that are checked between two pauses. */
 const VALUES_PER_STEP = 1024;
+/** The classes that the fake timers of Jest, Vitest and Sinon put in place of `Date`. Their dates outlive the fakes. */
+const FAKE_DATES: readonly unknown[] = ["ClockDate", "MockDate"];
 
 export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
 
@@ -52,8 +54,9 @@ export function* walk(root: unknown, options: WalkOptions): Generator<undefined,
     const problem = visit(value, levels, options);
     if (problem !== undefined) {
       const path = options.root + pathOf(levels);
+      const hint = isArgument(options) ? hintFor(value) : "";
       throw new DataError(
-        `${options.subject}: ${path} is ${problem}. Only plain data can be replicated: ${PLAIN}`,
+        `${options.subject}: ${path} is ${problem}. Only plain data can be replicated: ${PLAIN}${hint}`,
         path,
       );
     }
@@ -129,7 +132,8 @@ export function dataKindOf(value: object): DataKind | undefined {
   const name = prototype.constructor?.name;
   if (name === "Object") return Object.getPrototypeOf(prototype) === null ? "Object" : undefined;
   if (name === "Array") return Array.isArray(value) ? name : undefined;
-  const kind = name === "Buffer" ? "Uint8Array" : name;
+  const isDate = prototype === Date.prototype || FAKE_DATES.includes(name);
+  const kind = isDate ? "Date" : name === "Buffer" ? "Uint8Array" : name;
   if (kind !== "Map" && kind !== "Set" && kind !== "Date" && kind !== "Uint8Array") return undefined;
   return Object.prototype.toString.call(value) === `[object ${kind}]` ? kind : undefined;
 }
@@ -161,7 +165,7 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
   if (value === HOLE) return "a hole in an array";
   if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
   if (typeof value !== "object" || value === null) return undefined;
-  const kind = dataKindOf(value);
+  const kind = dataKindOf(value) ?? (isArgument(options) && hasEmptyPrototype(value) ? "Object" : undefined);
   if (kind === undefined) return `an instance of ${value.constructor?.name || "a class"}`;
   const entered = options.enter(value, levels.length);
   if (entered !== true) return entered === false ? undefined : entered;
@@ -171,6 +175,29 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
   if (kind !== "Object" || !Object.values(value).every(isScalar))
     levels.push({ kind, items: itemsOf(value, kind), next: 0 });
   return undefined;
+}
+
+/**
+ * Whether the value is an argument of a call, which is checked before it enters the log. The rules and messages for
+ * other values must not change, because members store a command's outcome, and compare it.
+ */
+function isArgument({ root }: WalkOptions): boolean {
+  return root === "input" || root === "caller";
+}
+
+/** Some parsers, such as Fastify's, give their objects an empty prototype instead of none. */
+function hasEmptyPrototype(value: object): boolean {
+  const prototype: object = Object.getPrototypeOf(value);
+  return Object.getPrototypeOf(prototype) === null && Reflect.ownKeys(prototype).length === 0;
+}
+
+/** What to pass instead of an object of dayjs, Moment, Luxon or MobX, as a sentence to append. */
+function hintFor(value: unknown): string {
+  const object: object = Object(value);
+  const method = ["toDate", "toJSDate"].find((name) => name in object);
+  if (method !== undefined) return `. Pass value.${method}() instead`;
+  const isObservable = Object.getOwnPropertySymbols(object).some((key) => key.description?.startsWith("mobx"));
+  return isObservable ? ". Pass MobX's toJS(value) instead" : "";
 }
 
 function isScalar(value: unknown): boolean {

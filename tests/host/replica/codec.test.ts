@@ -3,7 +3,7 @@
 import { deepStrictEqual } from "node:assert";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { defineMachine } from "../../../host/index.js";
 import { ByteReader, concat } from "../../../host/machine/byte-stream.js";
 import { copyData, decodeData, encodeData } from "../../../host/machine/codec.js";
@@ -59,12 +59,39 @@ describe("plain data", () => {
   });
 
   it.each([
+    ["fake timers", () => vi.useFakeTimers({ toFake: ["Date"] })],
+    ["a fake time of day", () => vi.setSystemTime(0)],
+    ["any replacement of the class", () => vi.stubGlobal("Date", class Frozen extends Date {})],
+  ])("may be a Date under %s", (name, fake) => {
+    fake();
+    const date = new Date(5);
+    const copy = () => (decodeData(encodeData(copyData(date, "", ""))) as Date).getTime();
+    try {
+      expect(copy()).toBe(5);
+    } finally {
+      vi.useRealTimers();
+      vi.unstubAllGlobals();
+    }
+    if (name.includes("fake")) expect(copy()).toBe(5);
+  });
+
+  it("may have an empty prototype in an input, but not in a result or a state", () => {
+    const query = Object.assign(Object.create(Object.create(null)), { id: "7" });
+    deepStrictEqual(copyData({ query }, "", "input"), { query: { id: "7" } });
+    deepStrictEqual(encodeData({ query }), encodeData({ query: { id: "7" } }));
+    expect(() => copyData(query, "", "result")).toThrow("result is an instance of a class");
+    expect(() => check({ query })).toThrow("state.query is an instance of a class");
+  });
+
+  it.each([
     [{ "a b": [Symbol()] }, 'input["a b"][0] is a symbol'],
     [new Set([1, /x/]), "input.values()[1] is an instance of RegExp"],
     [new Map([[() => 1, 1]]), "input.keys()[0] is a function"],
     [{ list: new Array(2) }, "input.list[0] is a hole"],
     [runInNewContext("new (class Map {})()"), "input is an instance of Map"],
     [new (class Jobs extends Map {})(), "input is an instance of Jobs"],
+    [new (class Day extends Date {})(), "input is an instance of Day"],
+    [Object.create(Object.assign(Object.create(null), { id: 1 })), "input is an instance of a class"],
     [new Float32Array(1), "Float32Array"],
     [Promise.resolve(), "Promise"],
     [{ job: { [Symbol()]: 1 } }, "input.job is an object with a symbol as a key"],
