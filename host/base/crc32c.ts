@@ -1,6 +1,7 @@
 /** CRC-32C: native where `@node-rs/crc32` can be loaded, and otherwise in JavaScript. */
 
-import { createRequire } from "node:module";
+// With a named import of `createRequire`, webpack would follow its calls, and try to bundle the native file.
+import * as nodeModule from "node:module";
 import { portableCrc32c } from "./portable-crc32c.js";
 
 /**
@@ -9,7 +10,7 @@ import { portableCrc32c } from "./portable-crc32c.js";
  */
 function loadNative(): typeof portableCrc32c | undefined {
   try {
-    return createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
+    return nodeModule.createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
   } catch {
     return undefined;
   }

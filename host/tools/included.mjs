@@ -10,8 +10,9 @@ import { ROOT } from "./process.mjs";
 /**
  * Begins a bundle: packages written for require() look for it, and modules have none of their own. They ask it for
  * Node's own modules only, so any path will do where there is no URL: in a program that is bundled as CommonJS.
+ * With a named import of `createRequire`, webpack would replace this `require` with one that finds nothing.
  */
-export const REQUIRE = `import { createRequire as requireFrom } from "node:module";\nconst require = requireFrom(import.meta.url ?? "/");`;
+export const REQUIRE = `import * as requireSource from "node:module";\nconst require = requireSource.createRequire(import.meta.url ?? "/");`;
 
 export const INCLUDED_DIRECTORY = join(ROOT, "build/packages");
 
