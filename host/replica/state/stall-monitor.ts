@@ -198,7 +198,7 @@ export class StallMonitor {
     for (const each of known) if (hasSameText(each.handler, handler)) return each.text;
     const advice = this.listener.advise?.(handler) ?? "correct it, and kill this process";
     const named = nameHandler(handler, INDEX);
-    const blocked = `has blocked this process for ${this.limit / 1000} s`;
+    const blocked = `has blocked this process for ${this.limit / 1000} s, unless a debugger has paused it`;
     const doubt = "But other code may be the cause, while send() only waits";
     const suspect = `The suspect is ${named}, with these items in flight: ${ITEMS}. ${doubt}`;
     const [report, ending] =

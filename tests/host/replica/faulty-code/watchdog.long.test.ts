@@ -72,7 +72,8 @@ it("names each kind of handler that blocks, aborts none, and keeps no process al
 }, async () => {
   const program = startProgram([]);
   for (const [handler, remedy] of REPORTS) {
-    const report = `metalraft: ${handler} has blocked this process for 0.1 s.\nIf it does not finish, ${remedy}`;
+    const blocked = "has blocked this process for 0.1 s, unless a debugger has paused it";
+    const report = `metalraft: ${handler} ${blocked}.\nIf it does not finish, ${remedy}`;
     await eventually(report, () => program.stderr.match(report) ?? undefined);
     program.type("");
   }
