@@ -64,7 +64,7 @@ jobs:
           - { parts: firmware spec vitest --shard=2/3, node: 26 }
           - { parts: firmware spec vitest --shard=3/3, node: 26 }
           - { parts: wamr firmware firmware-c boards fuzz-targets guide upgrade }
-          - { parts: campaign etcd kubernetes windows frameworks tsc }
+          - { parts: campaign etcd kubernetes windows frameworks tools tsc }
           - { parts: runtimes replicas package site explorer wine arm64 power-cuts }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.

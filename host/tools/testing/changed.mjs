@@ -27,6 +27,7 @@ export const AREAS = [
   [/^host\/(kv|server|cli)\//, "guide upgrade tests/e2e tests/host/cli"],
   [/^(host\/cli\/(init|bundle)|sim\/simulate\/|docs\/examples\/)/, "runtimes"],
   [/^(host\/handler\/|docs\/guide\/embedding)/, "frameworks"],
+  [/^(package\.json|host\/base\/|host\/tools\/included|docs\/reference\/replicas)/, "tools"],
   [/^(host\/deploy|host\/(cli|server)\/pod)\//, "kubernetes"],
   [
     /^firmware\/.*(?<!\.md)$|^host\/tools\/firmware/,

@@ -192,6 +192,12 @@ async function frameworksAreMissing() {
   return together([await missingFrameworks(), await browserIsMissing()]);
 }
 
+/** Most of these tools run on Node 24. */
+async function toolsAreMissing() {
+  const { missing, missingTools } = await import("./runtimes.mjs");
+  return together([await missing(), await missingTools()]);
+}
+
 /** @param {readonly import("../firmware.mjs").Image[]} [images] */
 async function firmwareIsMissing(images) {
   const { missing } = await import("../firmware.mjs");
@@ -431,6 +437,14 @@ export const PARTS = [
     cores: 2,
     missing: frameworksAreMissing,
     run: suite("frameworks"),
+  },
+  {
+    name: "tools",
+    tier: "all",
+    title: "the packed package under test runners, bundlers and restarters",
+    cores: 1,
+    missing: toolsAreMissing,
+    run: suite("tools"),
   },
   {
     name: "kubernetes",

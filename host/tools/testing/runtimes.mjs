@@ -7,6 +7,7 @@ import { progress, ROOT, runNpm } from "../process.mjs";
 
 export const RUNTIMES_DIRECTORY = join(ROOT, "build/runtimes");
 export const FRAMEWORKS_DIRECTORY = join(ROOT, "build/frameworks");
+export const TOOLS_DIRECTORY = join(ROOT, "build/node-tools");
 export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
@@ -61,6 +62,26 @@ const FRAMEWORKS = {
   vite: "8.4.6",
 };
 
+/** The test runners, bundlers and restarters of the manual's table of tools, and packages whose values programs pass. */
+const TOOLS = {
+  "@rollup/plugin-node-resolve": "16.1.0",
+  dayjs: "1.11.23",
+  esbuild: "0.28.2",
+  "happy-dom": "21.0.4",
+  jest: PACKAGES.jest,
+  jsdom: "31.3.0",
+  mobx: "7.1.8",
+  mocha: "12.0.3",
+  nodemon: "3.1.15",
+  pm2: "7.0.4",
+  rollup: "5.2.1",
+  sinon: "22.1.0",
+  typescript: "5.9.3",
+  vite: FRAMEWORKS.vite,
+  vitest: "5.1.2",
+  webpack: "5.114.5",
+};
+
 /** The path of each runtime's program. */
 export const RUNTIMES = {
   "Node 22": join(MODULES, "node-22/bin/node"),
@@ -93,6 +114,12 @@ export function installNewest() {
 export async function missingFrameworks() {
   const isInstalled = await install("Next.js and SvelteKit", FRAMEWORKS_DIRECTORY, FRAMEWORKS);
   return isInstalled ? undefined : "npm run test:all -- frameworks";
+}
+
+/** Like {@link missing}, for the packages of `TOOLS`. */
+export async function missingTools() {
+  const isInstalled = await install("Jest, webpack and other tools", TOOLS_DIRECTORY, TOOLS);
+  return isInstalled ? undefined : "npm run test:all -- tools";
 }
 
 /**

@@ -52,12 +52,12 @@ export const CI_LIST = {
   "tests/host/groups/damage.long.test.ts": 20,
   // The package and the starter
   package: 105,
+  "tests/e2e/tools/jest-and-webpack.test.ts": 30,
   "tests/runtimes/starter/tutorial.test.ts": 145,
   "tests/runtimes/starter/login.test.ts": 180,
   // Storage, nodes, replicas and a key-value cluster
   "tests/host/storage/": 60,
   "tests/host/node/": 110,
-  "tests/host/client/replica/slow-links.long.test.ts": 20,
   "tests/bench/links/": 35,
   "tests/runtimes/sqlite-strict.test.ts": 25,
   "tests/runtimes/sqlite-drizzle.test.ts": 40,
@@ -102,6 +102,7 @@ export const OWN_SUITES = {
   guide: "tests/e2e/guide",
   kubernetes: "tests/e2e/kubernetes",
   "wine arm64 power-cuts": "tests/e2e/systems",
+  tools: "tests/e2e/tools",
   upgrade: "tests/e2e/upgrade",
   runtimes: "tests/runtimes",
 };
