@@ -34,6 +34,15 @@ test("embedding.md: commands, queries, joining and leaving", async () => {
   expect(await new Reader().run(START, BANK, first, calls, joining, rest)).toMatch(/^100$/m);
 });
 
+test("embedding.md: commands that share code", async () => {
+  const head = 'import { defineMachine, startReplica } from "metalraft";';
+  const rest = `
+    const replica = await startReplica(shop);
+    console.log(await replica.commands.order(), await replica.commands.reward(1));
+    await replica.stop();`;
+  expect(await new Reader().run(head, snippet("embedding", "const reward"), rest)).toBe("10 11");
+});
+
 test("embedding.md: the leader's work", async () => {
   const before = `
     import { setInterval } from "node:timers/promises";
