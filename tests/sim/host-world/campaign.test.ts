@@ -7,7 +7,6 @@ import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";
 import { SIMULATOR_ERROR } from "../../../sim/campaign/index.js";
 import {
-  drawHostSwarm,
   drawHostTrace,
   formatHostTrace,
   parseHostTrace,
@@ -19,6 +18,7 @@ import {
 import { HOST_FAULTS, parseHostFaults } from "../../../sim/host-world/kernel/faults.js";
 import type { Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSimulator } from "../../../sim/host-world/simulator.js";
+import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { missedBy } from "../../../sim/host-world/tally.js";
 import { longTest } from "../../support/extent.js";
 import { runSome } from "../campaign/campaign-runs.js";
@@ -39,7 +39,7 @@ describe("a campaign", () => {
   longTest("adds its runs up, and tells what it has missed", async () => {
     const result = await runHostCampaign({ seed: 8, runs: 2, minutes: 10, jobs: 1 });
     expect(result).toMatchObject({ runs: 2, failures: [], passed: false });
-    const run = await runHostWorld(drawHostSwarm(9));
+    const run = await runHostWorld(SWARMS.all(9));
     const alone = await runHostCampaign({ seed: 9, runs: 1, minutes: 10, jobs: 1 });
     expect(alone).toMatchObject({ events: run.steps, faults: run.faults, probes: run.probes });
     expect(result.events).toBeGreaterThan(run.steps);
