@@ -1,7 +1,6 @@
 /** CRC-32C: native where `@node-rs/crc32` can be loaded, and otherwise in JavaScript. */
 
-// With a named import of `createRequire`, webpack would follow its calls, and try to bundle the native file.
-import * as nodeModule from "node:module";
+import { createRequire } from "./create-require.js";
 import { portableCrc32c } from "./portable-crc32c.js";
 
 /**
@@ -10,7 +9,7 @@ import { portableCrc32c } from "./portable-crc32c.js";
  */
 function loadNative(): typeof portableCrc32c | undefined {
   try {
-    return nodeModule.createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
+    return createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
 /** Imports the user's module in a worker thread. */
 
-import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
+import { createRequire } from "../../host/base/create-require.js";
 import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
 
 const TYPESCRIPT = /\.[cm]?tsx?$/;

@@ -5,10 +5,11 @@
  */
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { createRequire, isBuiltin } from "node:module";
+import { isBuiltin } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type * as Esbuild from "esbuild";
+import { createRequire } from "../../base/create-require.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { type Bundle, BundleError, bundleOf, CODE, INCLUDED } from "./format.js";
 import type { Imports } from "./load.js";

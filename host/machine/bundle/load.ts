@@ -1,8 +1,9 @@
 /** Runs the code of a bundle. It may lie in a data directory, far from the application's packages, so it gets those from its caller. */
 
-import Module, { createRequire, isBuiltin } from "node:module";
+import Module, { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { createRequire } from "../../base/create-require.js";
 import { describeError } from "../../base/fs-errors.js";
 import { defineDurableMachine } from "../durable.js";
 import { InputError } from "../inputs.js";

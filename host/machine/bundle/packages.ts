@@ -4,9 +4,9 @@
  */
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
+import { createRequire } from "../../base/create-require.js";
 import { codeOf } from "../../base/fs-errors.js";
 
 export type ImportKind = "import" | "require";

@@ -1,12 +1,12 @@
 /** Runs the AssemblyScript compiler, which only those who build machines have to install. */
 
 import { existsSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type * as Frontend from "assemblyscript";
 import type * as Asc from "assemblyscript/asc";
 import type Binaryen from "assemblyscript/binaryen";
+import { createRequire } from "../../base/create-require.js";
 import { At, MachineFileError } from "../layout.js";
 
 const LIBRARY = "firmware/wasm/assembly";

@@ -192,10 +192,10 @@ export const RUNS: Readonly<Record<string, Run>> = {
     const build = `import webpack from "webpack";
       const output = { path: process.cwd() + "/out", filename: "main.cjs", chunkFilename: "[id].cjs" };
       webpack({ ${setting}, mode: "none", entry: "./main.js", output }, (error, stats) => {
-        console.log(error ?? stats.toString("errors-only"));
+        console.log(error ?? stats.toString("errors-warnings"));
       });`;
     project.write({ "main.js": MAIN, "build.js": build });
-    expect(await project.run(["build.js"], { node: process.execPath })).toBe("\n");
+    expect(await project.run(["build.js"], { node: process.execPath })).toBe("webpack compiled successfully\n");
     await runBundle(project, "main.cjs");
   },
   "TypeScript with ES modules": typeScriptAs("module"),

@@ -10,6 +10,8 @@ import { codeOf } from "../../../base/fs-errors.js";
 
 /** Where the page may be: relative to host/server/api/v1/ in the sources, and to dist/host/server/api/v1/. */
 const CANDIDATES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
+/** Written inside `new URL`, this would make webpack look for a file to bundle. */
+const HERE = import.meta.url;
 const INDEX = "index.html";
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -45,9 +47,7 @@ export class PageFiles {
   readonly #files = new Map<string, PageFile>();
 
   /** @param directories where the page may be; the first one that has files counts */
-  constructor(
-    private readonly directories: readonly URL[] = CANDIDATES.map((candidate) => new URL(candidate, import.meta.url)),
-  ) {}
+  constructor(private readonly directories: readonly URL[] = CANDIDATES.map((candidate) => new URL(candidate, HERE))) {}
 
   /** A file by its path, "/" for the page itself; undefined if there is none. */
   get(path: string): PageFile | undefined {
