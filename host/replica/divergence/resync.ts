@@ -210,7 +210,8 @@ export class Resync implements PeerSubscriber {
       throw new BadChangeError(`member ${from} runs an earlier release of metalraft: upgrade it`);
     if (status.canSendState === true) return;
     throw new BadChangeError(
-      `member ${from} cannot send its state, because it has none yet, is stuck or runs the wrong program: choose another`,
+      `member ${from} cannot send its state, because it has none yet, is stuck or runs the wrong program: ` +
+        "choose another",
     );
   }
 

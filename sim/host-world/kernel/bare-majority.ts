@@ -1,7 +1,7 @@
 /**
  * The check that a bare majority is enough. When the faults of a run stop, only a random majority of the members is
- * healed at first. The others are switched off, or cut off in one direction, until each member of the majority has taken
- * a write. A world that heals everything at once would miss a member that needlessly waits for the minority.
+ * healed at first. The others are switched off, or cut off in one direction, until each member of the majority has
+ * taken a write. A world that heals everything at once would miss a member that needlessly waits for the minority.
  */
 
 import type { RaftNode } from "../../../host/node/raft-node.js";
@@ -123,8 +123,8 @@ function findShortfall<Member extends Host>(cluster: MajorityCluster<Member>, ma
 }
 
 /**
- * Makes one attempt at a write through a bare node, which forwards nothing. The command goes to the leader that the node
- * names, and the node must then apply it.
+ * Makes one attempt at a write through a bare node, which forwards nothing. The command goes to the leader that the
+ * node names, and the node must then apply it.
  * @param propose proposes a command at a node, and resolves with whether it was acknowledged
  */
 export async function writeThroughLeader(
