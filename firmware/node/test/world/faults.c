@@ -95,9 +95,11 @@ static int damage_slot(board *own) {
   }
   if (!world.is_typed || sources < 2 || raft(own)->members < 3 || own->wasm.running->version.slot == MR_SLOTS) return 0;
   const uint8_t *file = mr_slot_file(&own->hardware.slots, own->wasm.running->version.slot);
+  const uint32_t version = version_of(own);
   switch_off(own, 0);
   own->hardware.slot_cells[file - own->hardware.slot_cells + below(1000)] ^= 1;
   own->may_lack_file = 1;
+  own->damaged_version = version;
   trace(own, "has a damaged slot");
   return 1;
 }

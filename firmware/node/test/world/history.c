@@ -58,8 +58,9 @@ static void model_switch(board *own) {
   EACH_BOARD(each) {
     const uint8_t *member = mr_node_member(&own->node, each->id);
     if (each == own || member == NULL || raft(own)->configuration_index > world.applied) continue;
-    const int may_lag =
-        (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 && world.flashed == world.version;
+    /* Flashing or a damaged slot may have taken from the leader the file that a learner needs. */
+    const int lacks_file = world.flashed == world.version || own->damaged_version == world.version - 1;
+    const int may_lag = (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 && lacks_file;
     expect(each, may_lag || each->prepared >= world.version, "the switch has not waited for it");
   }
   count("work: switches to the next machine", 1);

@@ -38,6 +38,12 @@ static void finish_flashing(void) {
   EACH_BOARD(each) flash(each, world.flashed);
 }
 
+/* A pending deployment takes precedence over flashing, even if its migration fails. The manual says how to end it. */
+static void deploy_flashed_file(void) {
+  const int is_failing = world.deployed != NULL && world.deployed == file_of(world.version + 1, 1);
+  if (is_failing && world.flashed > world.version) deploy(file_of(world.flashed, 0));
+}
+
 /*
  * A board with a damaged slot may return after the others have dropped that file. Its log line tells the operator to
  * erase it.
@@ -86,6 +92,7 @@ static void await_rest(void) {
   for (int is_busy = 1; is_busy;) {
     remove_erased_members();
     const int is_slow = board_time + RECOVERY_TIME / 2 == deadline;
+    if (is_slow && leader_lacks_file()) deploy_flashed_file();
     if ((is_slow && leader_lacks_file()) || !world.has_key) finish_flashing();
     if (is_slow) erase_stranded_boards();
     if (is_slow) switch_off_blocked_leader();

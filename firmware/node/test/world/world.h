@@ -58,6 +58,8 @@ typedef struct board {
   uint64_t cut_until[BOARDS];
   /* Whether the operator or a fault may have taken away the file that its snapshot needs. */
   int may_lack_file;
+  /* The version whose slot was last damaged; 0 if none was. */
+  uint32_t damaged_version;
   /* The highest version that it can have shown as its next machine, and its latest command that is done. */
   uint32_t prepared;
   const struct call *last_done;
