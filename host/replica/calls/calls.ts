@@ -2,7 +2,6 @@
 
 import type { Machine } from "../../machine/machine.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
-import { isStoreFounded } from "../cluster/store-position.js";
 import type { KeySettings } from "../state/deduplication.js";
 import type { CallListeners } from "../state/interpreter.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
@@ -68,7 +67,6 @@ export class Calls implements CallListeners {
       limits,
       handlers,
       hasPrevious: interpreter.versions.hasEarlierCode,
-      isStoreFounded: isStoreFounded(options.record, interpreter),
     });
     const validation = new Validation({ machine, limits, handlers, stalls: options.stalls });
     this.#options = options;

@@ -9,8 +9,7 @@ import { sleep } from "../../base/runtime.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { COPY_HINT } from "../../storage/wal/errors.js";
 import type { ProgramContext } from "../context.js";
-import { isActivation } from "../state/entry.js";
-import { type Interpreter, StateNeededError } from "../state/interpreter.js";
+import { StateNeededError } from "../state/interpreter.js";
 
 /** The store of a durable machine holds commands that the cluster's log has lost for good. */
 export class StoreAheadError extends Error {
@@ -54,14 +53,6 @@ export function checkLeaderStore({ interpreter, node, record }: ProgramContext):
  */
 export function appliedFromLog(record: ReplicaRecord, storedIndex: number): number {
   return storedIndex > (record.facts.copiedIndex ?? 0) ? storedIndex : 0;
-}
-
-/** Whether the store is known to have passed the founding, which fills it. Earlier entries give it an index too. */
-export function isStoreFounded(record: ReplicaRecord, { journal, storedIndex }: Interpreter): boolean {
-  const entries = Object.entries(record.facts.versionEntries ?? {});
-  const first = entries.find(([, text]) => isActivation(Uint8Array.from(atob(text), (byte) => byte.charCodeAt(0))));
-  // If the record lacks the founding, a command that has run shows it.
-  return first === undefined ? journal.last > 0 : Number(first[0]) <= storedIndex;
 }
 
 /**
