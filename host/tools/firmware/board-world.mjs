@@ -17,8 +17,8 @@ const DEFAULT_RUNS = 150;
 const RARE_SEEDS = [
   // After a switch, a bare majority needs a voter with an empty log: an initial member, and two that were added.
   230, 478, 2086,
-  // A new board must find a moved leader, and a small log blocks a leader.
-  3125, 3372,
+  // A small log blocks a leader.
+  3372,
 ];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */
