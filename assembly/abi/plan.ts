@@ -30,7 +30,8 @@ export class Plan {
   /** Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to 2^30. Stay
    * within the smallest follower's window, or entries are resent. */
   inflightBytes: u32;
-  /** Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
+  /** Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. The host
+   * may change it between two calls, like `keepEntries`. */
   uncommittedBytes: u32;
   /** Longest address of a member: a multiple of 8, 0 to 248. */
   addressBytes: u32;

@@ -1083,7 +1083,10 @@ typedef struct metalraft_plan {
    * 2^30. Stay within the smallest follower's window, or entries are resent.
    */
   uint32_t inflight_bytes;
-  /* Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
+  /*
+   * Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. The host may
+   * change it between two calls, like `keepEntries`.
+   */
   uint32_t uncommitted_bytes;
   /* Longest address of a member: a multiple of 8, 0 to 248. */
   uint32_t address_bytes;

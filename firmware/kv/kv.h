@@ -17,6 +17,10 @@
 
 #include "sha256.h"
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 /* Bytes of state: of each key, its bytes, its value's, and 14 more. RAM: this and 20. Flash has to hold a snapshot of them:
  * beyond some 15 KiB, also define more MR_FLASH_PIECES (flash_log.h). */
 #ifndef MR_KV_BYTES
@@ -87,5 +91,9 @@ uint32_t mr_kv_encode_put(uint8_t *into, uint32_t capacity, const char *key, con
 uint32_t mr_kv_encode_delete(uint8_t *into, uint32_t capacity, const char *key);
 
 const char *mr_kv_text(int result);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

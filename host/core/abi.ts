@@ -950,7 +950,10 @@ export const Plan = {
    * to 2^30. Stay within the smallest follower's window, or entries are resent.
    */
   inflightBytes: 36,
-  /** u32. Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
+  /**
+   * u32. Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. The host
+   * may change it between two calls, like `keepEntries`.
+   */
   uncommittedBytes: 40,
   /** u32. Longest address of a member: a multiple of 8, 0 to 248. */
   addressBytes: 44,

@@ -316,7 +316,8 @@ tests:
         alertname: MetalraftReleaseNotActive
         exp_alerts:
           - exp_labels: { severity: warning, job: m }
-            exp_annotations: { summary: "A release of m is deployed, but not active. metalraft status says why." }
+            exp_annotations:
+              summary: A release of m is not active, or a member is still starting. See metalraft status.
       - eval_time: 61m
         alertname: MetalraftHandlerSkipped
         exp_alerts:

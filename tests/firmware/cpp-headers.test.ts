@@ -11,7 +11,7 @@ import { temporaryDirectory } from "../support/processes/harness.js";
 const APPLICATIONS = ["firmware/include", "firmware/ports/esp-idf/components/metalraft/include"];
 const PARTS = "aead base compat console flash frame kv net node settings".split(" ").map((name) => `firmware/${name}`);
 const FOR_PORTS = `aead/aead compat/metalraft_compat console/console console/line console/report flash/flash_device
-  flash/flash_log kv/kv_machine net/peers net/udp node/node node/platform settings/flags settings/settings`;
+  flash/flash_log kv/kv kv/kv_machine net/peers net/udp node/node node/platform settings/flags settings/settings`;
 const HEADERS = [
   ...APPLICATIONS.flatMap((top) => readdirSync(top, { recursive: true }).map((name) => `${top}/${name}`)),
   ...FOR_PORTS.split(/\s+/).map((name) => `firmware/${name}.h`),

@@ -97,7 +97,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: A release of {{ $labels.job }} is deployed, but not active. metalraft status says why.
+          summary: A release of {{ $labels.job }} is not active, or a member is still starting. See metalraft status.
       - alert: MetalraftHandlerSkipped
         expr: max by (namespace, job, kind, name) (metalraft_handler_skipped) == 1
         for: 1h
