@@ -106,9 +106,10 @@ export function sqliteStore<Database extends SqliteDatabase>(
       const { environment, file } = opened.get(db) as Opened;
       const { path } = file;
       await writeDurably(`${path}.new`, snapshot);
-      await expectDatabase(`${path}.new`, connect);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
+      // Only now, because the old connection may have held locks that `connect` needs.
+      await expectDatabase(`${path}.new`, connect);
       await replacing(path, async () => {
         if (keptAside.has(db))
           await setAside(
@@ -159,7 +160,7 @@ async function expectDatabase(path: string, connect: (file: string) => SqliteDat
       connection.close();
     }
   } catch (cause) {
-    const hint = "Check that all members run the same machine";
+    const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
     throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}), so ${FILE} is unchanged. ${hint}`);
   } finally {
     for (const suffix of ["-wal", "-shm"]) await rm(path + suffix, { force: true });

@@ -14,19 +14,21 @@ import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 
-const inSqlite = defineDurableMachine({
-  name: "journal",
-  ...sqliteStore(openDatabase),
-  migrations: ["CREATE TABLE lines (line TEXT)"],
-  commands: { add: (db, line: string) => db.prepare("INSERT INTO lines VALUES (?)").run(line).changes },
-  queries: {
-    lines: (db) =>
-      db
-        .prepare("SELECT line FROM lines")
-        .all()
-        .map(({ line }) => line),
-  },
-});
+const sqliteJournal = (connect: typeof openDatabase) =>
+  defineDurableMachine({
+    name: "journal",
+    ...sqliteStore(connect),
+    migrations: ["CREATE TABLE lines (line TEXT)"],
+    commands: { add: (db, line: string) => db.prepare("INSERT INTO lines VALUES (?)").run(line).changes },
+    queries: {
+      lines: (db) =>
+        db
+          .prepare("SELECT line FROM lines")
+          .all()
+          .map(({ line }) => line),
+    },
+  });
+const inSqlite = sqliteJournal(openDatabase);
 
 const MACHINES = {
   memory: () => journal as Machine,
@@ -118,6 +120,23 @@ it.for(["no database", "nothing", "half a database"])(
     const bytes =
       kind === "no database" ? whole.subarray(1) : whole.subarray(0, kind === "nothing" ? 0 : whole.length / 2);
     await expect(store.restore(streamOf([bytes]))).rejects.toThrow("state.db is unchanged");
-    expect(store.state.prepare("SELECT line FROM lines").all()).toEqual([{ line: "a" }]);
+    const db = openDatabase(join(data, "machine/state.db"));
+    onTestFinished(() => void db.close());
+    expect(db.prepare("SELECT line FROM lines").all()).toEqual([{ line: "a" }]);
   },
 );
+
+it("SQLite restores a snapshot although `connect` locks another file", async ({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  const attached = join(temporaryDirectory(), "cache.db");
+  const connect = (file: string) => {
+    const db = openDatabase(file);
+    db.exec(`PRAGMA busy_timeout = 0; PRAGMA locking_mode = EXCLUSIVE; ATTACH '${attached}' AS cache`);
+    db.exec("PRAGMA cache.user_version = 1");
+    return db;
+  };
+  const machine = sqliteJournal(connect) as Machine;
+  const data = await directoryOf(machine, { hasSnapshot: true });
+  rmSync(join(data, "machine"), { recursive: true });
+  expect(await linesIn(machine, data)).toEqual(["a"]);
+});
