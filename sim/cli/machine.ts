@@ -193,8 +193,20 @@ function saveFailure(failure: Failure, directory: string): string | undefined {
   return writeFailure(failure, directory);
 }
 
-/** Waits for the workers, unless one of them loops. Its failure is then the result. */
-async function findLoop(heartbeats: readonly Heartbeat[], workers: Promise<void>): Promise<Failure | undefined> {
+function describeBlock({ subject }: Heartbeat): string {
+  const place = subject === undefined ? "before its first call" : `in or after ${subject}`;
+  return `has been blocked for ${(MAX_CHECKS * CHECK_MS) / 1000} s, ${place}`;
+}
+
+/**
+ * Waits for the workers, unless one of them loops. Its failure is then the result.
+ * @param deadline the end of `--minutes`, by Date.now(). Until then, a blocked worker may be merely slow
+ */
+async function findLoop(
+  heartbeats: readonly Heartbeat[],
+  workers: Promise<void>,
+  deadline: number,
+): Promise<Failure | undefined> {
   const watches = heartbeats.map((heartbeat) => ({ heartbeat, beats: 0, checks: 0 }));
   let timer: NodeJS.Timeout | undefined;
   const looping = new Promise<Heartbeat>((resolve) => {
@@ -203,16 +215,18 @@ async function findLoop(heartbeats: readonly Heartbeat[], workers: Promise<void>
         const { beats } = watch.heartbeat;
         watch.checks = beats !== 0 && beats === watch.beats ? watch.checks + 1 : 0;
         watch.beats = beats;
-        if (watch.checks === MAX_CHECKS) resolve(watch.heartbeat);
+        const mayWait = Number.isFinite(deadline) && Date.now() < deadline;
+        if (watch.checks >= MAX_CHECKS && !mayWait) resolve(watch.heartbeat);
+        else if (watch.checks === MAX_CHECKS) tell(`seed ${watch.heartbeat.seed} ${describeBlock(watch.heartbeat)}`);
       }
     }, CHECK_MS);
   });
   const stuck = await Promise.race([workers, looping]).finally(() => clearInterval(timer));
   if (stuck === undefined) return undefined;
-  const place = stuck.subject === undefined ? "before its first call" : `in or after ${stuck.subject}`;
   const explanation =
-    `A run has been blocked for ${(MAX_CHECKS * CHECK_MS) / 1000} s, ${place}.\n` +
-    "  Look for an endless loop. If an input bounds a loop, limit that input in its schema.";
+    `A run ${describeBlock(stuck)}.\n` +
+    "  Look for an endless loop. If an input bounds a loop, limit that input in its schema.\n" +
+    "  If the code is only slow, give it more time with --minutes.";
   return { seed: stuck.seed, rule: LOOP_RULE, explanation, file: undefined };
 }
 
@@ -244,7 +258,7 @@ async function searchInWorkers(
       throw /Unknown file extension(?!.*tsx)/.test(reason) ? new UsageError(`${reason}: ${MODULE_HINT}`) : error;
     },
   });
-  const loop = await findLoop(heartbeats, workers);
+  const loop = await findLoop(heartbeats, workers, task.deadline);
   if (loop !== undefined) {
     found.abort();
     // A worker that loops in native code, as in SQL, cannot be ended, and even `process.exit` would wait for it.
