@@ -178,8 +178,8 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
 }
 
 /**
- * Whether the value is an argument of a call, which is checked before it enters the log. The rules and messages for
- * other values must not change, because members store a command's outcome, and compare it.
+ * Whether the value is an argument of a call, which is checked before it enters the log. A new rule or message for any
+ * other value changes the outcomes that members store and compare. Only faked dates, which belong to tests, may do so.
  */
 function isArgument({ root }: WalkOptions): boolean {
   return root === "input" || root === "caller";

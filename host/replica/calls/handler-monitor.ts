@@ -51,7 +51,7 @@ export class HandlerMonitor {
   sending(name: string): void {
     if (this.runningCommand === undefined) return;
     const subject = `command "${this.runningCommand}"`;
-    const effect = `it sends the command "${name}", which then runs once for each member, and again after a replay`;
+    const effect = `it sends the command "${name}", so every member sends that, and a replay sends it again`;
     const hint = "Move the shared code into a function, and call that with the state";
     this.#report(
       "command-failed",
