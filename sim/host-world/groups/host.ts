@@ -3,6 +3,7 @@
  * may fail because of an injected disk error, but for no other reason.
  */
 
+import { lacksDescriptor } from "../../../host/base/fs-errors.js";
 import { isError } from "../../../host/base/realms.js";
 import { Header } from "../../../host/core/abi.js";
 import { GroupHost, type GroupNotice } from "../../../host/groups/host.js";
@@ -175,7 +176,7 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
       capacity: settings.capacity,
       core: world.module,
       onNotice: (notice) => void (incarnation.alive && this.#noticed(process, notice)),
-      onFailure: (_group, error) => this.#failed(incarnation, error),
+      onFailure: (group, error) => this.#failed(incarnation, error, group),
     });
     const process: Process = { incarnation, host, machines: [], started: new Set(), isUp: false };
     const start = async () => {
@@ -226,12 +227,15 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
     else world.probe(started.has(group) ? "groups repaired while running" : "groups repaired at a start");
   }
 
-  #failed(incarnation: Incarnation, error: unknown): void {
+  #failed(incarnation: Incarnation, error: unknown, group?: number): void {
     if (!incarnation.alive) return;
     const cause = isError(error) && error.cause !== undefined ? error.cause : error;
     // More has rotted since the group's log was opened. The next start repairs it.
     const isLate = cause instanceof DamageError && this.mayBeDamaged && this.running === undefined;
+    // A group that waits for a repair starts after its host is up, and any start may fail for lack of descriptors.
+    const isStarting = group !== undefined && this.#process?.started.has(group) === false;
     if (isLate) this.world.probe("damage met while starting");
+    else if (isStarting && lacksDescriptor(error)) this.world.probe("starts that met an error of the disk");
     else if (!isSimulated(error)) this.world.violate("node failure", `host ${this.id}: ${describeError(error)}`);
     this.end("kill");
   }

@@ -58,6 +58,8 @@ export abstract class SimCluster {
   /** The register operations of the generations that a restore has ended. */
   readonly pastHistories: (readonly Operation[])[] = [];
   seen: Observations;
+  /** The member that has lost its log, until the others have repaired it. */
+  hostWithoutLog: ServerHost | undefined;
   protected readonly root: ApiClient;
   #workloads: Workload[] = [];
   /** The operator's present task. */
@@ -302,7 +304,9 @@ export abstract class SimCluster {
     const id = host.up?.status.id;
     const term = host.up?.status.term ?? 0;
     host.loseLog(kept);
+    this.hostWithoutLog = host;
     await this.until(() => host.up?.status.running === true);
+    this.hostWithoutLog = undefined;
     const status = host.up?.status;
     if (status?.id !== id || (status?.term ?? 0) < term)
       this.world.violate("repair", `node ${host.id} has lost its log, and runs with another id or an earlier term`);

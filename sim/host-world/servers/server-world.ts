@@ -115,6 +115,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     for (const { names } of this.clusters) names.correctAll();
     const hasServed = await checkBareMajority(this, {
       members: main.wanted,
+      isUnfit: (host) => host === main.hostWithoutLog,
       nodeIdOf: ({ up }) => up?.status.id,
       write: (host) => main.writeThrough(host),
       findException: (majority) => main.findException(majority),

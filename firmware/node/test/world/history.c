@@ -143,7 +143,10 @@ void check_members(const board *own, uint64_t index, const uint8_t *configuratio
 void check_history(board *own) {
   static uint32_t origin;
   const metalraft_node *state = raft(own);
-  if (state->applied > world.applied) world.applied = state->applied;
+  /* The core counts a switch as applied even if the board has stalled at it, for lack of the file. */
+  const int awaits_file = own->node.deployment.is_stalled && own->node.deployment.switch_index != 0;
+  const uint64_t applied = awaits_file ? own->node.deployment.switch_index - 1 : state->applied;
+  if (applied > world.applied) world.applied = applied;
   if (state->applied > 0)
     agree(own, &origin, own->node.log.origin & ~MR_ORIGIN_IDS, "its cluster's identity differs from the first");
   if (!own->node.deployment.is_stalled && below(16) == 0) check_state(own, state->applied);
