@@ -4,6 +4,7 @@
  * majority. The original waits for the verdict, and goes on as if nothing had happened.
  */
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -82,6 +83,21 @@ static int is_served(board *own) {
   return command->outcome == METALRAFT_DONE;
 }
 
+/* Whether a board of the set has lost a file that the others run only as a part of a flashed one, or no longer. */
+static int lacks_source(board_set set) {
+  EACH_BOARD(each) {
+    if ((set & bit_of(each)) == 0 || !each->may_lack_file || !each->node.deployment.is_stalled) continue;
+    int has_source = 0;
+    EACH_BOARD(other) {
+      const mr_version *file = &other->wasm.running->version;
+      if ((set & bit_of(other)) == 0 || file->length == 0) continue;
+      has_source |= memcmp(file->sha256, each->wasm.missing, MR_SHA256_BYTES) == 0;
+    }
+    if (!has_source) return 1;
+  }
+  return 0;
+}
+
 static verdict run_trial(void) {
   end_faults();
   world.call_interval = 0;
@@ -102,6 +118,7 @@ static verdict run_trial(void) {
       /* A change that was on its way may yet remove this board, or promote one that is away. */
       if (!is_majority(set) || mr_configuration_find((const uint8_t *)world.members, each->id) == NULL)
         return NO_MAJORITY;
+      if (board_time >= deadline && lacks_source(set)) return NO_MAJORITY;
       expect(each, board_time < deadline, "it is part of a healthy majority, and its commands fail");
     } while (!is_served(each));
   }
@@ -130,5 +147,5 @@ void try_majority(void) {
   if (WEXITSTATUS(status) < SERVED) exit(1);
   trace(NULL, "the trial ends, and the run goes on from here");
   count("bare majorities: served", WEXITSTATUS(status) == SERVED);
-  count("bare majorities: ended by a change of members", WEXITSTATUS(status) == NO_MAJORITY);
+  count("bare majorities: ended by a change of members or a lost file", WEXITSTATUS(status) == NO_MAJORITY);
 }
