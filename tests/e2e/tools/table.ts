@@ -30,12 +30,13 @@ export const ROWS: readonly Row[] = TABLE.trimEnd()
 export const isForCi = ({ tool }: Row) => /^(Jest|webpack)/.test(tool);
 
 const MAIN = 'import { run } from "./app.js"; run();';
-/** It stays up with its directory open, and stops as the guide shows. */
+/** It stays up with its directory open, and stops as the guide shows. nodemon sends its signal twice. */
 const SERVICE = `import { run, start } from "./app.js";
   await run();
   const replica = await start();
+  const { writeSync } = await import("node:fs");
   for (const signal of ["SIGINT", "SIGTERM"])
-    process.on(signal, () => replica.stop().then(() => process.stdout.write("stopped\\n", () => process.exit())));
+    process.on(signal, () => replica.stop().then(() => (writeSync(1, "stopped\\n"), process.exit())));
   setInterval(() => {}, 1000);
   console.log("serving");`;
 /** It compiles only if each entry has its types: an untyped module would have any export. */
