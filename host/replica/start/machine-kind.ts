@@ -29,12 +29,13 @@ export function claimForKind(directory: string, machine: Machine, record: Replic
   const noted = record.hasRun ? record.facts.isDurable : undefined;
   if (noted === isDurable || !(isDurable || hasPlainStore(machine))) return;
   const names = listIfThere(directory, fileSystem);
-  const hasStore =
-    names.includes("machine") && (record.hasRun || listIfThere(`${directory}/machine`, fileSystem).length > 0);
+  const files = names.includes("machine") && !record.hasRun ? listIfThere(`${directory}/machine`, fileSystem) : [];
+  const hasStore = names.includes("machine") && (record.hasRun || files.length > 0);
   // A store other than SQLite may have any format, even one that looks plain.
   const mayLookPlain = isDurable && hasStore && !(ISOLATION in Object(Reflect.get(machine, DEFINITION)));
   const saved = mayLookPlain ? undefined : isSnapshotDurable(directory, names);
-  const found = saved ?? noted ?? (hasStore || isDurable);
+  // Where no member has run, machine/ may be the application's own, unless it has a database to import.
+  const found = saved ?? noted ?? (isDurable || (record.hasRun ? hasStore : files.includes("state.db")));
   if (found !== isDurable) throw new StorageError(describeMismatch(directory, machine, saved ?? noted), directory);
   if (!record.hasRun) record.stage({ isDurable });
 }

@@ -1,6 +1,6 @@
 /** A data directory belongs to a machine in memory, or to a durable one. */
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
@@ -89,6 +89,17 @@ it("a machine in memory keeps its directory after a durable one has left machine
   const data = await directoryOf(journal as Machine, { hasSnapshot: true, isEarlier: true });
   mkdirSync(join(data, "machine/files"), { recursive: true });
   expect(await linesIn(journal as Machine, data)).toEqual(["a"]);
+});
+
+it("a new directory may have the application's own machine/, but no database to import", async () => {
+  const directoryWith = (file: string) => {
+    const data = temporaryDirectory();
+    mkdirSync(join(data, "machine"));
+    writeFileSync(join(data, "machine", file), "");
+    return data;
+  };
+  expect(await linesIn(journal as Machine, directoryWith("commands.js"))).toEqual([]);
+  await expect(start(journal as Machine, directoryWith("state.db"))).rejects.toThrow("holds the data of");
 });
 
 it("without a snapshot, it gets that directory back as the refusal says", async () => {
