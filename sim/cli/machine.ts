@@ -33,6 +33,7 @@ const MAX_CHECKS = 100;
 /** The ms that a looping worker gets to end. */
 const KILL_MS = 3000;
 const LOOP_RULE = "machines respond";
+const LOOP_HINT = "If it loops, only Ctrl-C or the limit of --minutes ends it";
 const MODULE_HINT = "give a module that exports the machine";
 
 /** The output of `metalraft sim --machine --json`. */
@@ -200,7 +201,7 @@ function describeBlock({ subject }: Heartbeat): string {
 
 /**
  * Waits for the workers, unless one of them loops. Its failure is then the result.
- * @param deadline the end of `--minutes`, by Date.now(). Until then, a blocked worker may be merely slow
+ * @param deadline the end of `--minutes`, by Date.now(), or infinite. Until then, a blocked worker may be merely slow
  */
 async function findLoop(
   heartbeats: readonly Heartbeat[],
@@ -215,9 +216,9 @@ async function findLoop(
         const { beats } = watch.heartbeat;
         watch.checks = beats !== 0 && beats === watch.beats ? watch.checks + 1 : 0;
         watch.beats = beats;
-        const mayWait = Number.isFinite(deadline) && Date.now() < deadline;
-        if (watch.checks >= MAX_CHECKS && !mayWait) resolve(watch.heartbeat);
-        else if (watch.checks === MAX_CHECKS) tell(`seed ${watch.heartbeat.seed} ${describeBlock(watch.heartbeat)}`);
+        if (watch.checks >= MAX_CHECKS && Date.now() >= deadline) resolve(watch.heartbeat);
+        else if (watch.checks === MAX_CHECKS)
+          tell(`seed ${watch.heartbeat.seed} ${describeBlock(watch.heartbeat)}. ${LOOP_HINT}`);
       }
     }, CHECK_MS);
   });

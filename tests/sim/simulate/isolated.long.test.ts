@@ -99,13 +99,13 @@ it.each([
 });
 
 it("the command line ends a command that loops, and names its seed", () => {
-  const output = outputOf(inMemory("while (key === 7);", "1"), SIM);
+  const output = outputOf(inMemory("while (key === 7);", "1"), [...SIM, "--minutes", "0.2"]);
   expect(output).toMatch(/in or after command "keep".*--seed (\d+) --runs 1\nFAILED: seed \1 breaks machines respond/s);
 }, 120_000);
 
-it("the command line only names a slow command while --minutes allows it", () => {
+it("the command line only names a slow command if it has no time limit", () => {
   const pause = "first ??= Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15_000)";
-  const output = outputOf(inMemory(pause, "1"), [...SIM, "--minutes", "2"]);
+  const output = outputOf(inMemory(pause, "1"), SIM);
   expect(output).not.toContain("machines respond");
   expect(output).toMatch(/seed \d+ has been blocked for 10 s, in or after command "keep"/);
 }, 180_000);
