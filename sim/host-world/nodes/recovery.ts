@@ -67,10 +67,18 @@ async function checkRoom(world: NodeContext): Promise<void> {
     const { id, volume } = host;
     // A node that met damage and started again, or has just joined, has not taken both.
     if (host.up === undefined || host.up.incarnation !== incarnations.get(host)) continue;
-    const bytes = volume.bytesOf(/wal-\d+\.log$/);
     const snapshots = volume.count(/snapshot-\d+\.snap$/);
     if (snapshots > MAX_SNAPSHOTS) world.violate("room", `node ${id} keeps ${snapshots} snapshots`);
-    if (bytes > max) world.violate("room", `node ${id} has a log of ${bytes} bytes, and ${max} would do`);
+    await checkLogSize(world, host, max);
+  }
+}
+
+/** Segments are removed one by one, each with a sync, so a log may be too large for as long as it keeps shrinking. */
+async function checkLogSize(world: NodeContext, { id, volume }: SimulatedHost, max: number): Promise<void> {
+  const size = () => volume.bytesOf(/wal-\d+\.log$/);
+  for (let bytes = size(); bytes > max && world.violation === undefined; bytes = size()) {
+    await finish(world, "nothing", world.sleep(SETTLING));
+    if (size() >= bytes) world.violate("room", `node ${id} has a log of ${bytes} bytes, and ${max} would do`);
   }
 }
 

@@ -314,12 +314,12 @@ export abstract class SimCluster {
   }
 
   async #setUp(): Promise<void> {
-    if (this.plan.users) await this.#enableUsers();
-    this.#startClients();
+    this.#startClients(this.plan.users ? await this.#enableUsers() : undefined);
     this.#task = undefined;
   }
 
-  async #enableUsers(): Promise<void> {
+  /** Returns an index of the log by which users are on. */
+  async #enableUsers(): Promise<number> {
     const steps: [string, object][] = [
       ["user/add", ROOT],
       ["user/add", APP],
@@ -330,8 +330,14 @@ export abstract class SimCluster {
       ["user/grant", { user: APP.name, role: "app" }],
     ];
     for (const [path, body] of steps) await this.#changeUsers(path, body);
-    if (this.plan.size >= 3 && this.root.random.oneIn(2)) await this.#enableWithoutMember();
-    else await this.#changeUsers("enable", {});
+    if (this.plan.size >= 3 && this.root.random.oneIn(2)) return await this.#enableWithoutMember();
+    await this.#changeUsers("enable", {});
+    return this.#lastIndex();
+  }
+
+  /** The end of the longest log of a running member. */
+  #lastIndex(): number {
+    return Math.max(...this.hosts.map(({ endpoint }) => endpoint?.server.status.lastIndex ?? 0));
   }
 
   async #changeUsers(path: string, body: object): Promise<void> {
@@ -343,7 +349,7 @@ export abstract class SimCluster {
   }
 
   /** Turns users on while one member is down. That member then starts alone, and must refuse a stranger. */
-  async #enableWithoutMember(): Promise<void> {
+  async #enableWithoutMember(): Promise<number> {
     await this.until(() => this.checkMembership() === undefined && this.wanted.every(({ up }) => up?.store.isReady));
     const { wanted, world } = this;
     const absent = wanted[this.root.random.below(wanted.length)] as ServerHost;
@@ -353,6 +359,7 @@ export abstract class SimCluster {
     };
     kill(absent);
     await this.#changeUsers("enable", {});
+    const enabledAt = this.#lastIndex();
     for (const host of wanted) kill(host);
     absent.start();
     await this.until(() => absent.up !== undefined);
@@ -364,9 +371,11 @@ export abstract class SimCluster {
     }
     world.probe("members that missed the users");
     for (const host of wanted) host.start();
+    return enabledAt;
   }
 
-  #startClients(): void {
+  /** `enabledAt` is an index of the log by which users are on; undefined in a cluster without users. */
+  #startClients(enabledAt: number | undefined): void {
     const { plan, seen, world } = this;
     const targets = () => this.targets();
     const parts = (login: typeof APP | undefined): WorkloadParts => {
@@ -374,17 +383,14 @@ export abstract class SimCluster {
     };
     const some = (length: number, Client: new (parts: WorkloadParts) => Workload) =>
       Array.from({ length }, () => new Client(parts(plan.users ? APP : undefined)));
-    const applied = Math.max(...this.hosts.map(({ endpoint }) => endpoint?.server.status.lastIndex ?? 0));
     this.#workloads = [
       ...some(plan.clients, RegisterClient),
       ...some(plan.watchers, WatchClient),
       ...some(plan.lessees, LeaseClient),
       ...some(plan.lockers, LockClient),
-      ...(plan.clients > 0
-        ? [new Flooder(parts(plan.users ? APP : undefined), targets, plan.users ? applied : undefined)]
-        : []),
-      ...(plan.users
-        ? [new Intruder(parts(undefined), targets, applied), new PasswordGuesser(parts(undefined), targets)]
+      ...(plan.clients > 0 ? [new Flooder(parts(plan.users ? APP : undefined), targets, enabledAt)] : []),
+      ...(enabledAt !== undefined
+        ? [new Intruder(parts(undefined), targets, enabledAt), new PasswordGuesser(parts(undefined), targets)]
         : []),
     ];
     for (const workload of this.#workloads) world.spawn(workload.run());
@@ -443,7 +449,7 @@ export abstract class SimCluster {
     world.probe("backups restored");
     this.seen = new Observations(world, this.plan.tag);
     this.seen.initial = new Map([...values].filter(([key]) => keys.includes(key)));
-    this.#startClients();
+    this.#startClients(this.plan.users ? this.#lastIndex() : undefined);
   }
 
   async #list(): Promise<{ revision: number; values: Map<string, string> }> {

@@ -16,7 +16,7 @@ import { NodeWorld } from "../../../sim/host-world/nodes/node-world.js";
 import { createWorld } from "../../../sim/host-world/run.js";
 import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSettings } from "../../../sim/host-world/settings.js";
-import { byExtent } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 import { withFiles, withMachine } from "./sabotage.js";
 
 const STEPS = 3000;
@@ -62,6 +62,12 @@ describe("a run", () => {
       expect(result.recovery).not.toBeNull();
     },
   );
+
+  longTest("gives a node time to remove more than a thousand segments", async () => {
+    const settings = drawNodeSwarm(8300269);
+    expect(settings).toMatchObject({ segmentBytes: 256, snapshotEntries: 0 });
+    expect((await runHostWorld(settings)).detail).toBeNull();
+  });
 });
 
 /** What each fault of a disk needs, to be met in a short run. */

@@ -35,6 +35,12 @@ async function expectToReach(...[probes, faults, servers, more]: Reach): Promise
   expect([...missed]).toEqual([]);
 }
 
+longTest("a member that has missed the users may show its status after another restart", async () => {
+  const { detail, probes } = await runHostWorld(drawServerSwarm(8200112));
+  expect(detail).toBeNull();
+  expect(probes).toHaveProperty("members that missed the users");
+});
+
 describe("no rule is broken in runs that reach", () => {
   it.each<Reach>([
     [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
