@@ -114,8 +114,9 @@ export async function simulateMachine(
   if (failure === undefined) return sayMachineReport({ ...totals, failures: [] }, flags);
   const { explanation, rule, seed } = failure;
   const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
-  const needed = failure.file === undefined && rule !== LOOP_RULE ? summary.runs : 1;
-  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs ${needed}${same}`;
+  const needed = failure.file === undefined ? summary.runs : 1;
+  const extent = rule === LOOP_RULE ? `--runs 1 --minutes ${flags.minutes}` : `--runs ${needed}`;
+  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} ${extent}${same}`;
   const path = saveFailure(failure, flags.out);
   if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
   sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);

@@ -100,7 +100,9 @@ it.each([
 
 it("the command line ends a command that loops, and names its seed", () => {
   const output = outputOf(inMemory("while (key === 7);", "1"), [...SIM, "--minutes", "0.2"]);
-  expect(output).toMatch(/in or after command "keep".*--seed (\d+) --runs 1\nFAILED: seed \1 breaks machines respond/s);
+  expect(output).toMatch(
+    /in or after command "keep".*--seed (\d+) --runs 1 --minutes 0\.2\nFAILED: seed \1 breaks machines respond/s,
+  );
 }, 120_000);
 
 it("the command line only names a slow command if it has no time limit", () => {
