@@ -150,16 +150,19 @@ export function sqliteStore<Database extends SqliteDatabase>(
   return store;
 }
 
-/** Throws unless a restored file is a machine's database. Only the driver can tell, as it may be encrypted. */
+/** Throws if a restored file is no machine's database. Only the driver can tell, as it may be encrypted. */
 async function expectDatabase(path: string, connect: (file: string) => SqliteDatabase): Promise<void> {
+  let connection: Connection<SqliteDatabase> | undefined;
   try {
-    const connection = new Connection(connect(path));
+    connection = new Connection(connect(path));
     try {
       storedIndexOf(connection.raw);
     } finally {
       connection.close();
     }
   } catch (cause) {
+    // `connect` may need the file's usual name, for example to find a key. That says nothing about the file.
+    if (connection === undefined && !isMalformed(cause)) return;
     const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
     throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}), so ${FILE} is unchanged. ${hint}`);
   } finally {

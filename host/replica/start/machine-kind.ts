@@ -4,7 +4,7 @@
  *
  *   the newest intact snapshot   has a plain state, or a store's
  *   the record                   notes the kind, unless a release up to 1.3.0 has created the directory
- *   machine/                     is created by durable machines only, and may have been deleted since
+ *   machine/state.db             is SQLite's. Any other file in machine/ may be the application's own
  */
 
 import { DEFINITION, ISOLATION } from "../../machine/durable-store.js";
@@ -29,13 +29,12 @@ export function claimForKind(directory: string, machine: Machine, record: Replic
   const noted = record.hasRun ? record.facts.isDurable : undefined;
   if (noted === isDurable || !(isDurable || hasPlainStore(machine))) return;
   const names = listIfThere(directory, fileSystem);
-  const files = names.includes("machine") && !record.hasRun ? listIfThere(`${directory}/machine`, fileSystem) : [];
+  const files = names.includes("machine") ? listIfThere(`${directory}/machine`, fileSystem) : [];
   const hasStore = names.includes("machine") && (record.hasRun || files.length > 0);
   // A store other than SQLite may have any format, even one that looks plain.
   const mayLookPlain = isDurable && hasStore && !(ISOLATION in Object(Reflect.get(machine, DEFINITION)));
   const saved = mayLookPlain ? undefined : isSnapshotDurable(directory, names);
-  // Where no member has run, machine/ may be the application's own, unless it has a database to import.
-  const found = saved ?? noted ?? (isDurable || (record.hasRun ? hasStore : files.includes("state.db")));
+  const found = saved ?? noted ?? (isDurable || files.includes("state.db"));
   if (found !== isDurable) throw new StorageError(describeMismatch(directory, machine, saved ?? noted), directory);
   if (!record.hasRun) record.stage({ isDurable });
 }

@@ -51,6 +51,12 @@ async function directoryOf(machine: Machine, { hasSnapshot = false, isEarlier = 
   return data;
 }
 
+function addToStore(data: string, file: string): string {
+  mkdirSync(join(data, "machine"));
+  writeFileSync(join(data, "machine", file), "");
+  return data;
+}
+
 function contentsOf(data: string): object {
   const paths = readdirSync(data, { recursive: true, encoding: "utf8" }).map((name) => join(data, name));
   return paths.map((path) => [path, statSync(path).isFile() && readFileSync(path, "base64")]);
@@ -72,7 +78,7 @@ describe.each([
     { hasSnapshot: false, isEarlier: false },
     { hasSnapshot: true, isEarlier: false },
     { hasSnapshot: true, isEarlier: true },
-    ...(owner === "memory" ? [] : [{ hasSnapshot: false, isEarlier: true }]),
+    ...(owner === "SQLite" ? [{ hasSnapshot: false, isEarlier: true }] : []),
   ])("%o", async (setting, { skip }) => {
     if (hasSqlite) skip(...WITHOUT_SQLITE);
     const machine = MACHINES[owner]();
@@ -87,24 +93,25 @@ describe.each([
 
 it("a machine in memory keeps its directory after a durable one has left machine/ there", async () => {
   const data = await directoryOf(journal as Machine, { hasSnapshot: true, isEarlier: true });
-  mkdirSync(join(data, "machine/files"), { recursive: true });
+  addToStore(data, "state.db");
   expect(await linesIn(journal as Machine, data)).toEqual(["a"]);
 });
 
 it("a new directory may have the application's own machine/, but no database to import", async () => {
-  const directoryWith = (file: string) => {
-    const data = temporaryDirectory();
-    mkdirSync(join(data, "machine"));
-    writeFileSync(join(data, "machine", file), "");
-    return data;
-  };
+  const directoryWith = (file: string) => addToStore(temporaryDirectory(), file);
   expect(await linesIn(journal as Machine, directoryWith("commands.js"))).toEqual([]);
   await expect(start(journal as Machine, directoryWith("state.db"))).rejects.toThrow("holds the data of");
 });
 
-it("without a snapshot, it gets that directory back as the refusal says", async () => {
+it("an earlier release's directory without a snapshot may have the application's own machine/", async () => {
   const data = await directoryOf(journal as Machine, { isEarlier: true });
-  mkdirSync(join(data, "machine"));
+  addToStore(data, "commands.js");
+  expect(await linesIn(journal as Machine, data)).toEqual(["a"]);
+});
+
+it("with a database there, a machine in memory gets that directory back as the refusal says", async () => {
+  const data = await directoryOf(journal as Machine, { isEarlier: true });
+  addToStore(data, "state.db");
   await expect(start(journal as Machine, data)).rejects.toThrow("move machine/ out of it");
   rmSync(join(data, "machine"), { recursive: true });
   expect(await linesIn(journal as Machine, data)).toEqual(["a"]);
@@ -150,4 +157,16 @@ it("SQLite restores a snapshot although `connect` locks another file", async ({ 
   const data = await directoryOf(machine, { hasSnapshot: true });
   rmSync(join(data, "machine"), { recursive: true });
   expect(await linesIn(machine, data)).toEqual(["a"]);
+});
+
+it("SQLite restores a snapshot although `connect` needs the file's usual name", async ({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  const data = await directoryOf(inSqlite as Machine, { hasSnapshot: true });
+  rmSync(join(data, "machine"), { recursive: true });
+  addToStore(data, "state.db.key");
+  const connect = (file: string) => {
+    if (file.startsWith(data)) readFileSync(`${file}.key`);
+    return openDatabase(file);
+  };
+  expect(await linesIn(sqliteJournal(connect) as Machine, data)).toEqual(["a"]);
 });
