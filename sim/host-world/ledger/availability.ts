@@ -6,6 +6,9 @@ import type { LedgerContext, LedgerHost } from "./host.js";
 /** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
 export function findException({ operator }: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
   if (operator.isRunning("a disaster")) return "the cluster is being recovered";
+  const { skippedOn } = operator.fatalCommands;
+  if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
+    return "a command ends the process, and is skipped only on members that are away";
   for (const { up } of majority) {
     if (up === undefined) continue;
     const context = up.operations["context"];

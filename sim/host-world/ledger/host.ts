@@ -63,7 +63,10 @@ export interface LedgerContext extends DefectContext, DialContext {
   /** The program that a new member gets: the one that the cluster runs, as far as a leader has shown it. */
   readonly activeCode: LedgerCode;
   readonly operator: {
-    readonly fatalCommands: { infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine };
+    readonly fatalCommands: {
+      readonly skippedOn: ReadonlySet<LedgerHost>;
+      infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine;
+    };
     /** Starts a change of the members. Returns false if no member can come or go at present. */
     changeMembers(change: string, host: LedgerHost): boolean;
     /** Whether several tasks are running. */

@@ -78,6 +78,14 @@ class Process {
     this.#hasLoaded = this.#loads > 0;
   }
 
+  /** Notes the record of a member that is stopping. It still finishes its writes, and tells its peers of them. */
+  noteRecord(): void {
+    const { durableFacts: durable, facts } = this.replica.operations.parts.record;
+    if (this.state === undefined || this.state.durable === durable) return;
+    this.state = { ...this.state, facts, durable };
+    this.history.records.push(this.state);
+  }
+
   read(): Member {
     const { host, interpreter, replica } = this;
     const { calls, node, operations } = replica;
@@ -161,8 +169,11 @@ export class InvariantChecker {
 
   /** Checks each member that has changed. Call this after each event. */
   check(): void {
-    for (const process of this.#processes.values())
-      if (process.hasChanged && process.isAlive() && !process.replica.operations.hasStopped) this.#check(process);
+    for (const process of this.#processes.values()) {
+      if (!process.hasChanged || !process.isAlive()) continue;
+      if (process.replica.operations.hasStopped) process.noteRecord();
+      else this.#check(process);
+    }
   }
 
   /** Names an invariant of the run's end that does not hold yet; undefined if all do. */

@@ -8,6 +8,8 @@ import {
   runHostWorld,
 } from "../../../sim/host-world/index.js";
 import type { ReplicaScenario } from "../../../sim/host-world/ledger/settings.js";
+import { SWARMS } from "../../../sim/host-world/swarm.js";
+import { longTest } from "../../support/extent.js";
 import { WITHOUT_SQLITE } from "../../support/sqlite.js";
 
 const MAX_SEEDS = 60;
@@ -70,6 +72,13 @@ describe("a world of replicas", () => {
     expect(detail).toBeNull();
     expect(probes["items of the outbox sent"]).toBeGreaterThan(10);
     expect(probes).not.toHaveProperty(["items aborted by the end of a term"]);
+  });
+
+  longTest.each([
+    ["a member records a failed migration while it stops", 242300092],
+    ["only a member outside the bare majority knows of a skip", 242300411],
+  ])("raises no false alarm if %s", async (_, seed) => {
+    expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
 
   it.each([1, 2])("gives the same run for the settings of its trace (seed %i)", async (seed) => {

@@ -20,6 +20,8 @@ const STRIKE_MS = 2000;
 export class FatalCommands {
   /** By item, the index of its command, which is 0 until it has ended a process, and the member that it spares. */
   readonly #items = new Map<unknown, { index: number; readonly survivor: LedgerHost | undefined }>();
+  /** The members on which the operator has skipped a command that others are still stuck at. */
+  readonly skippedOn = new Set<LedgerHost>();
 
   /** Wraps the machine, so that its `append` ends the process for a fatal item. */
   infect(machine: Machine, host: LedgerHost, isAlive: () => boolean): Machine {
@@ -52,7 +54,8 @@ export class FatalCommands {
     // If the command is committed after all, it is an ordinary one.
     if (fatal.index === 0) return void this.#items.delete(item);
     if (fatal.survivor !== undefined) world.oracle.allow("exposed");
-    await skipOnSome(task, fatal.index, fatal.survivor);
+    await skipOnSome(task, fatal.index, fatal.survivor, this.skippedOn);
+    this.skippedOn.clear();
     if (fatal.survivor !== undefined) return settleSkip(task, fatal.index);
     if (key === undefined) return;
     await task.until(`member ${caller.id} to be ready`, () => caller.up?.isReady || caller.state !== "member");
@@ -64,10 +67,14 @@ export class FatalCommands {
 }
 
 /** Runs `metalraft skip` on some members. One refuses while its log lacks the entry, so it is tried at each start. */
-async function skipOnSome(task: Task, index: number, survivor: LedgerHost | undefined): Promise<void> {
+async function skipOnSome(
+  task: Task,
+  index: number,
+  survivor: LedgerHost | undefined,
+  skipped: Set<LedgerHost>,
+): Promise<void> {
   const { random, world } = task;
   const wanted = 1 + random.below(world.members.length);
-  const skipped = new Set<LedgerHost>();
   let hasTried = false;
   // A member that has taken the survivor's state no longer has the skip, and cannot pass it on.
   const skips = (host: LedgerHost) => skipped.has(host) && !world.oracle.hasFinished(host, index);
