@@ -20,8 +20,13 @@ class History {
   /** By index, the first state that each member has had there. */
   readonly byIndex = new Map<number, Member[]>();
   /** The states in which a member's record had changed. */
-  readonly records: Member[] = [];
+  readonly records: Member[];
   sessions: number[] = [];
+
+  /** A recovered member keeps its record, whose facts go back to the `former` cluster. */
+  constructor(former: History | undefined) {
+    this.records = [...(former?.records ?? [])];
+  }
 }
 
 /** One process of a member. It wraps the replica's methods to learn what no field shows. */
@@ -148,7 +153,7 @@ export class InvariantChecker {
   watch(host: LedgerHost, replica: RunningReplica, isAlive: () => boolean): void {
     if (!isAlive()) return;
     const { node } = replica;
-    const history = this.#histories.get(host.oracle) ?? new History();
+    const history = this.#histories.get(host.oracle) ?? new History(this.#processes.get(host)?.history);
     const process = new Process(host, replica, history, isAlive);
     this.#histories.set(host.oracle, history);
     this.#processes.set(host, process);

@@ -77,6 +77,7 @@ describe("a world of replicas", () => {
   longTest.each([
     ["a member records a failed migration while it stops", 242300092],
     ["only a member outside the bare majority knows of a skip", 242300411],
+    ["a recovered member remembers a resync of its former cluster", 242300901],
   ])("raises no false alarm if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
