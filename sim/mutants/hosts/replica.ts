@@ -1,4 +1,4 @@
-/** Mutants of replicas and of the rules of members. A campaign of worlds of replicas finds each within a minute, except those of tags. */
+/** Mutants of replicas and of the rules of members. */
 
 import type { HostMutant } from "../mutant.js";
 
@@ -28,7 +28,9 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/replica-stand-ins.ts",
     text: "&& log.isDropped(session))",
     instead: "&& log.isDropped(-session))",
-    ...FOUND_BY_REPLICAS,
+    replicas: true,
+    tests: ["tests/host/recovery/stopped-member.test.ts"],
+    title: "opens their session",
   },
   {
     name: "replica-store-stays-ahead-of-the-log",
@@ -68,7 +70,9 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/member/lifecycle.ts",
     text: "(record.facts.restoredIndex ?? 0)",
     instead: "0",
-    ...FOUND_BY_REPLICAS,
+    replicas: true,
+    tests: ["tests/host/replica/operations/backup.test.ts"],
+    title: "a second time",
   },
   {
     name: "replica-forgets-a-refused-restore",

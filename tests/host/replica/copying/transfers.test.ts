@@ -45,21 +45,29 @@ it("a restore that hangs does not hold up the commands of its source for ever", 
   expect(await cluster.command(1, "add", "later")).toBe("later");
 });
 
-it("a source whose snapshot throws once says so, and is asked again", async () => {
-  const cluster = new Copies(1);
-  let calls = 0;
-  const snapshot = ({ file }: Store) => {
-    if (++calls === 1) throw new Error("the database is busy");
-    return [Buffer.from(JSON.stringify(file))];
-  };
-  await cluster.startAll(cluster.shop({ snapshot }));
-  await cluster.command(1, "add", "first");
-  const joiner = cluster.shop({ commands: { add: needState }, isFatal: () => true });
-  await cluster.start(joiner, 2, { contact: 1 });
-  await cluster.until(() => cluster.files(2).lines.length > 0 || cluster.failures.length > 0);
-  expect([cluster.failures, calls > 1]).toEqual([[], true]);
-  expect(cluster.told).toMatch(/member 1 could not send its state.*the database is busy/);
-});
+it.each(["joins", "has joined"])(
+  "a source whose snapshot throws once says so, and a member that %s asks again",
+  async (when) => {
+    const cluster = new Copies(1);
+    let calls = 0;
+    const snapshot = ({ file }: Store) => {
+      if (++calls === 1) throw new Error("the database is busy");
+      return [Buffer.from(JSON.stringify(file))];
+    };
+    await cluster.startAll(cluster.shop({ snapshot }));
+    if (when === "joins") await cluster.command(1, "add", "first");
+    const joiner = cluster.shop({ commands: { add: needState }, isFatal: () => true });
+    await cluster.start(joiner, 2, { contact: 1 });
+    // Until its join is committed, a member asks again whatever the response.
+    if (when === "has joined") {
+      await cluster.until(() => cluster.member(2).isReady && !cluster.member(2).node.status.changePending);
+      await cluster.command(1, "add", "first");
+    }
+    await cluster.until(() => cluster.files(2).lines.length > 0 || cluster.failures.length > 0);
+    expect([cluster.failures, calls > 1]).toEqual([[], true]);
+    expect(cluster.told).toMatch(/member 1 could not send its state.*the database is busy/);
+  },
+);
 
 it("a late request does not continue a dropped transfer with the pieces of a later state", async () => {
   const cluster = new Copies(2);

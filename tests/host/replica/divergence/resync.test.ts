@@ -301,8 +301,11 @@ describe("a resync that meets another change", () => {
     const cluster = await split([22, 22, 24]);
     await cluster.isolate(3);
     await cluster.resync(3);
+    const { monitor } = (cluster.member(3) as unknown as RunningReplica).operations["guards"];
     await cluster.remove(3);
     cluster.isolated.clear();
+    // Its next regular poll might come only after it has learned of its removal.
+    expect(await cluster.settle(monitor.poll(1))).toMatchObject({ resync: { number: 0 } });
     await cluster.sleep(2000);
     expect(cluster.told).not.toContain("takes the state");
   });
