@@ -78,6 +78,7 @@ describe("a world of replicas", () => {
     ["a member records a failed migration while it stops", 242300092],
     ["only a member outside the bare majority knows of a skip", 242300411],
     ["a recovered member remembers a resync of its former cluster", 242300901],
+    ["a skip during a roll-out looks like a wrong previous, as the manual warns", 242301057],
   ])("raises no false alarm if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
