@@ -79,8 +79,14 @@ describe("a world of replicas", () => {
     ["only a member outside the bare majority knows of a skip", 242300411],
     ["a recovered member remembers a resync of its former cluster", 242300901],
     ["a skip during a roll-out looks like a wrong previous, as the manual warns", 242301057],
+    ["the operator drops a command in a resync, and then returns to the first source", 242301974],
   ])("raises no false alarm if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
+  });
+
+  longTest("ignores the error of a live query whose process has ended", async ({ skip }) => {
+    skip(...WITHOUT_SQLITE);
+    expect((await runHostWorld(SWARMS.replicas(242301501))).detail).toBeNull();
   });
 
   it.each([1, 2])("gives the same run for the settings of its trace (seed %i)", async (seed) => {

@@ -7,7 +7,6 @@ import type { OutboxContext } from "../../../../host/replica/outbox/options.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import type { Rng } from "../../kernel/rng.js";
 import { before } from "../before.js";
-import { PROCESS_ENDED } from "../faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { withParity } from "../machine.js";
 import type { Oracle } from "../oracle.js";
@@ -125,7 +124,8 @@ export class Application {
         }
       } catch (error) {
         const { name } = error as Error;
-        if (!(error instanceof RaftError) && name !== "QuerySkippedError" && name !== PROCESS_ENDED) throw error;
+        // The code of a killed process may run on, and meet its closed database.
+        if (isAlive() && !(error instanceof RaftError) && name !== "QuerySkippedError") throw error;
       }
     }
   }

@@ -43,7 +43,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
     const hasSpread = hasSnapshot || world.members.some((host) => !joined.includes(host));
     limit = () =>
       isBlind && hasSpread ? "during a resync, the source or a new member loads the leader's snapshot" : undefined;
-    keeps &&= source === plan.source && source.state === "member" && !hasSnapshot;
+    keeps &&= source === plan.source && source?.state === "member" && !hasSnapshot;
   }
   const isCalm = ({ up }: LedgerHost) => up?.isReady === true && !up.operations.seesDifference;
   await task.until("the end of the alarm", async () => {
@@ -104,8 +104,8 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
   return isDone ? orders[0]?.from : undefined;
 }
 
-/** Orders a resync, and waits until it is done. Returns the source of the last order. */
-async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost> {
+/** Orders a resync, and waits until it is done. Returns its source, or undefined if it took orders with several. */
+async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost | undefined> {
   const { random, world } = task;
   const isFit = (host: LedgerHost) => host.state === "member" && (host !== unfit || task.joined.length === 1);
   const wasStable = world.operator.watchMembers();
@@ -135,7 +135,7 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
     const isLost = (mayLoseWrites(world.settings) || !wasStable()) && world.members.every(isUnheard);
     return isDone() || isUseless() || isLost;
   });
-  return isDone() ? source : resync(task, undefined, unfit);
+  return isDone() || (await resync(task, undefined, unfit)) === source ? source : undefined;
 }
 
 /**
