@@ -85,11 +85,11 @@ uint32_t esp_random(void) { return 1; }
 void esp_restart(void) { abort(); }
 void fake_log(char level, const char *tag, const char *format, ...) {}
 const char *member_start(void) { return "the member runs already"; }
+void member_stop(void) {}
 const char *wifi_address(char *text, size_t capacity, uint16_t port) { return "this board is not in a network yet"; }
 const char *metalraft_check_members(const char *members) { return NULL; }
 const char *metalraft_check_key(const char *key) { return NULL; }
 const char *metalraft_replica_erase(const char *partition) { return NULL; }
-void metalraft_replica_stop(void) {}
 
 static void type(const char *text) {
   char *line = (char *)fuzz_copy((const uint8_t *)text, strlen(text) + 1);
