@@ -2,6 +2,7 @@
  * The store of a durable machine in one SQLite file. It works with any driver that has `exec`, `prepare` and `close`.
  *
  *   state.db            the database
+ *   state.db.probe/     a brief copy of the database, if a restored one seems to have another key
  *   state.db.new        a snapshot that is being restored, or a copy that is being migrated
  *   state.db.rebuild    marks a database that was found malformed while it ran
  *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a
@@ -11,13 +12,13 @@
  */
 
 import { existsSync } from "node:fs";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
-import { isMalformed } from "../store-errors.js";
+import { isMalformed, sqliteFailureOf } from "../store-errors.js";
 import { Connection } from "./connection.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
@@ -109,7 +110,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
       // Only now, because the old connection may have held locks that `connect` needs.
-      await expectDatabase(`${path}.new`, connect);
+      await expectDatabase(path, connect);
       await replacing(path, async () => {
         if (keptAside.has(db))
           await setAside(
@@ -150,22 +151,42 @@ export function sqliteStore<Database extends SqliteDatabase>(
   return store;
 }
 
-/** Throws if a restored file is no machine's database. Only the driver can tell, as it may be encrypted. */
+/** Throws if the file that will replace `path` is no machine's database. It may be encrypted, so the driver decides. */
 async function expectDatabase(path: string, connect: (file: string) => SqliteDatabase): Promise<void> {
-  let connection: Connection<SqliteDatabase> | undefined;
+  let db: SqliteDatabase | undefined;
   try {
-    connection = new Connection(connect(path));
-    try {
-      storedIndexOf(connection.raw);
-    } finally {
-      connection.close();
-    }
+    db = connect(`${path}.new`);
+    readAndClose(db);
   } catch (cause) {
     // `connect` may need the file's usual name, for example to find a key. That says nothing about the file.
-    if (connection === undefined && !isMalformed(cause)) return;
+    if (db === undefined && !isMalformed(cause)) return;
+    if (sqliteFailureOf(cause) === "NOTADB" && (await isKeyedByName(path, connect))) return;
     const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
     throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}), so ${FILE} is unchanged. ${hint}`);
   } finally {
-    for (const suffix of ["-wal", "-shm"]) await rm(path + suffix, { force: true });
+    for (const suffix of ["-wal", "-shm"]) await rm(`${path}.new${suffix}`, { force: true });
+  }
+}
+
+/** Whether the present database is unreadable under another name too, as it is if `connect` then takes another key. */
+async function isKeyedByName(path: string, connect: (file: string) => SqliteDatabase): Promise<boolean> {
+  try {
+    await withDirectory(`${path}.probe`, async (directory) => {
+      const copy = join(directory, `${FILE}.new`);
+      await copyFile(path, copy);
+      readAndClose(connect(copy));
+    });
+    return false;
+  } catch (error) {
+    return sqliteFailureOf(error) === "NOTADB";
+  }
+}
+
+function readAndClose(db: SqliteDatabase): void {
+  const connection = new Connection(db);
+  try {
+    storedIndexOf(connection.raw);
+  } finally {
+    connection.close();
   }
 }

@@ -109,7 +109,7 @@ it("an earlier release's directory without a snapshot may have the application's
   expect(await linesIn(journal as Machine, data)).toEqual(["a"]);
 });
 
-it("with a database there, a machine in memory gets that directory back as the refusal says", async () => {
+it("a machine in memory gets its directory back once a stray database is moved out", async () => {
   const data = await directoryOf(journal as Machine, { isEarlier: true });
   addToStore(data, "state.db");
   await expect(start(journal as Machine, data)).rejects.toThrow("move machine/ out of it");
@@ -169,4 +169,16 @@ it("SQLite restores a snapshot although `connect` needs the file's usual name", 
     return openDatabase(file);
   };
   expect(await linesIn(sqliteJournal(connect) as Machine, data)).toEqual(["a"]);
+});
+
+it("SQLite restores a snapshot although `connect` chooses a wrong key for any other name", async ({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  const data = await directoryOf(inSqlite as Machine, { hasSnapshot: true });
+  rmSync(join(data, "machine"), { recursive: true });
+  // With a wrong key, an encrypted file looks like this one.
+  const noise = join(temporaryDirectory(), "noise");
+  writeFileSync(noise, "x".repeat(4096));
+  const connect = (file: string) => openDatabase(file.endsWith(".new") ? noise : file);
+  expect(await linesIn(sqliteJournal(connect) as Machine, data)).toEqual(["a"]);
+  expect(readdirSync(join(data, "machine"))).not.toContain("state.db.probe");
 });
