@@ -80,7 +80,7 @@ describe("a world of replicas", () => {
     ["a recovered member remembers a resync of its former cluster", 242300901],
     ["a skip during a roll-out looks like a wrong previous, as the manual warns", 242301057],
     ["the operator drops a command in a resync, and then returns to the first source", 242301974],
-  ])("raises no false alarm if %s", async (_, seed) => {
+  ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
 

@@ -104,7 +104,7 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
   return isDone ? orders[0]?.from : undefined;
 }
 
-/** Orders a resync, and waits until it is done. Returns its source, or undefined if it took orders with several. */
+/** Orders a resync, and waits until it is done. Returns its source, or undefined if the operator changed that. */
 async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost | undefined> {
   const { random, world } = task;
   const isFit = (host: LedgerHost) => host.state === "member" && (host !== unfit || task.joined.length === 1);
@@ -135,7 +135,9 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
     const isLost = (mayLoseWrites(world.settings) || !wasStable()) && world.members.every(isUnheard);
     return isDone() || isUseless() || isLost;
   });
-  return isDone() || (await resync(task, undefined, unfit)) === source ? source : undefined;
+  if (isDone()) return source;
+  const next = await resync(task, undefined, unfit);
+  return next === source ? source : undefined;
 }
 
 /**
