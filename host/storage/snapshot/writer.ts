@@ -3,14 +3,17 @@
  * files are not touched before that one step.
  */
 
+import { invariant } from "../../base/invariant.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import {
   BLOCK_BYTES,
   BLOCK_STRIDE,
   blockChecksum,
+  blockOffset,
   CHECKSUM_BYTES,
   encodeHeader,
+  fileBytes,
   SNAPSHOT_HEADER_BYTES,
 } from "./format.js";
 import type { SnapshotInfo, SnapshotWriter } from "./store.js";
@@ -66,6 +69,7 @@ export class FileWriter implements SnapshotWriter {
     await this.enqueue(async () => {
       bytes = this.block * BLOCK_BYTES + this.filled;
       if (this.filled > 0) this.seal();
+      invariant(this.offset + this.blockStart === fileBytes(bytes), "a snapshot's file is as long as its header says");
       const file = this.opened();
       await file.write(this.buffer.subarray(0, this.blockStart), this.offset);
       await file.write(encodeHeader({ index, term, bytes }), 0);
@@ -153,6 +157,7 @@ export class FileWriter implements SnapshotWriter {
     const file = this.opened();
     await file.write(this.buffer, this.offset);
     this.offset += this.buffer.length;
+    invariant(this.offset === blockOffset(this.block), "each block of a snapshot lies where a reader expects it");
     this.blockStart = 0;
     // If the disk had all of a large snapshot left to write at the end, the log would have to wait for it.
     await file.sync();

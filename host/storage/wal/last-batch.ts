@@ -11,6 +11,7 @@
  * A crash may also tear this file, and leave a copy of zeros or an older one. That lacks only a batch that was never reported.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { crc32cInView } from "../../base/portable-crc32c.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { TermStart } from "../../traits/repair.js";
@@ -132,6 +133,7 @@ export class LastBatchFile implements BatchBound {
 
   /** Overwrites the open file durably, or else replaces whatever has its name. */
   async write({ after, before, configuration }: LastBatch): Promise<void> {
+    invariant(!this.#isWriting, "the end of one batch is recorded at a time");
     const bytes = this.#bytes;
     const view = this.#view;
     putSlot(view, 0, before);

@@ -3,6 +3,7 @@
  * once, and adds its record to the collecting batch.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { Entry } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { Span } from "../../traits/repair.js";
@@ -94,6 +95,7 @@ export class Log {
 
   /** A copy for reading, made while the collecting batch is empty. */
   clone(): Log {
+    invariant(this.index.collecting.end === 0, "a copy of the log lacks no write");
     const copy = new Log(this.state.clone(), this.index.clone());
     for (const [index, entry] of this.patches) copy.patches.set(index, entry);
     return copy;

@@ -18,6 +18,11 @@ export class RecordIndex {
     return this.size;
   }
 
+  /** Index of the first entry of the newest record, if there is one. */
+  get newest(): number | undefined {
+    return this.size > 0 ? this.first(this.size - 1) : undefined;
+  }
+
   /** Index of the first entry of the record in `slot`. */
   first(slot: number): number {
     return this.base + (this.starts[slot] ?? 0);

@@ -1,5 +1,6 @@
 /** A segment, which is one file of the log: its name, how it is created, and what memory holds of it. */
 
+import { invariant } from "../../base/invariant.js";
 import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
@@ -68,6 +69,9 @@ export class Segment {
 
   /** Takes the records of a batch that is durable at `offset`. */
   adopt({ end, highest, index }: Batch, offset: number): void {
+    const { newest } = this.index;
+    invariant(index.count === 0 || newest === undefined || index.first(0) === newest + 1, "indexes are contiguous");
+    invariant(highest >= (index.newest ?? 0), "a segment knows its highest index, which decides when it is removed");
     this.end = offset + end;
     this.durable = this.end;
     this.highest = Math.max(this.highest, highest);

@@ -12,6 +12,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { invariant } from "../../base/invariant.js";
 import { isError } from "../../base/realms.js";
 import type { TermStart } from "../../traits/repair.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
@@ -19,7 +20,7 @@ import { isIoError } from "../fs/bad-sectors.js";
 import { withDescriptor } from "../fs/descriptors.js";
 import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
-import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
+import { type Checkpoint, encodeCheckpoint, newestFirst, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import type { BatchBound } from "./last-batch.js";
 import type { Log } from "./log.js";
@@ -211,6 +212,8 @@ export class Writer {
       this.fail(error);
     }
     if (this.failure !== undefined) return;
+    invariant(this.durable <= sequence && sequence <= this.log.written, "durable writes grow, and were all written");
+    invariant(this.log.index.committing.end === 0, "a batch is in a segment before it is reported durable");
     this.durable = sequence;
     this.prune(this.state.compacted);
     // Outside the try block, because an exception of the receiver is not a failure of the disk.
@@ -226,6 +229,7 @@ export class Writer {
     const termStarts = beginsTerm ? terms.spans(state.compacted, state.last) : this.termStarts;
     this.state = state;
     const batch = this.log.index.swap();
+    invariant(batch.end > 0 || state.equals(before), "every change of the log has a record");
     if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm, termStarts))) || batch.end === 0) return;
     this.options.bound.batchClosed?.();
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
@@ -241,6 +245,7 @@ export class Writer {
     if (this.failure !== undefined) return;
 
     const { active } = this;
+    invariant(!this.isAbandoned, "a batch counts only in a segment whose writes have all succeeded");
     active.adopt(batch, active.end);
     batch.reset();
     this.reached = this.checkpointOf(state, lastTerm);
@@ -272,6 +277,8 @@ export class Writer {
 
   private async append(batch: Batch): Promise<void> {
     const { active, file } = this;
+    invariant(active === this.log.index.segments.at(-1), "batches go to the newest segment");
+    invariant(active.end - active.durable <= RECORD_HEADER_BYTES, "only a mark lies between two batches");
     batch.seal(active.salt, active.end, active.durable);
     await file.write(batch.bytes.subarray(0, batch.end), active.end);
     if (this.mark !== undefined) await this.mark;
@@ -363,6 +370,9 @@ export class Writer {
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {
+    const { active, saved = checkpoint } = this;
+    invariant(checkpoint.number < active.number || checkpoint.offset <= active.durable, "a checkpoint is durable");
+    invariant(newestFirst(checkpoint, saved) <= 0, "the checkpoint never moves back");
     this.saved = checkpoint;
     this.candidate = undefined;
     return this.store(checkpoint);
@@ -414,6 +424,7 @@ export class Writer {
     const { active } = this;
     if (this.failure !== undefined || this.isAbandoned) return;
     if (active.end !== active.durable || active.end === SEGMENT_HEADER_BYTES) return;
+    invariant(this.log.index.committing.end === 0, "no mark is written while a batch is in flight");
     const mark = encodeMark(active.salt, active.end);
     this.mark = this.file.write(mark, active.end).catch((error: unknown) => this.abandon(error));
     active.end += RECORD_HEADER_BYTES;
@@ -432,6 +443,7 @@ export class Writer {
 
   /** Removes the file of a segment that is no longer part of the log. */
   private retire(segment: Segment): void {
+    invariant(!this.log.index.segments.includes(segment), "a segment leaves the log before its file is removed");
     try {
       this.events.removing(segment);
     } catch (error) {
