@@ -381,6 +381,8 @@ export class Snapshots {
     // A newer one may have come from the leader meanwhile; then this one is useless.
     if (status !== undefined && status < 0) throw new Error(`the core refused it: ${statusName(status)}`);
     if (status !== undefined) await this.#removeOthers(store);
+    // A node that has stopped may still have the older snapshots and entries, which its next start could fall back on.
+    if (isRenewal && !this.#context.running) throw new Error("the node was stopped");
     return info;
   }
 
