@@ -3,17 +3,22 @@
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { ProgramContext } from "../context.js";
 import type { SkipVerdict } from "../state/interpreter.js";
+import { SKIPPED } from "../state/outcome-journal.js";
 import { entryIn } from "../state/skip-rules.js";
 
 /**
  * Whether one of this member and a peer skips a command that the other has finished. Their states differ then, and
  * only the operator may choose between them.
  */
-export function disputesSkip({ interpreter }: ProgramContext, { skipped = {}, skipVerdicts = {} }: ProgramStatus) {
+export function disputesSkip({ interpreter }: ProgramContext, status: ProgramStatus): boolean {
+  const { code, skipped = {}, skipVerdicts = {} } = status;
   const hasApplied = (index: number, seedLow: number) =>
     interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
+  const isSkippedOnlyHere = (index: number, seedLow: number) =>
+    interpreter.journal.find({ seedLow }, index) === SKIPPED && index <= (code?.index ?? 0) && !(index in skipped);
   return (
     Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
+    Object.entries(interpreter.skips.all ?? {}).some(([index, seed]) => isSkippedOnlyHere(Number(index), seed)) ||
     Object.entries(skipVerdicts).some(([key, theirs]) =>
       verdictsContradict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
     )

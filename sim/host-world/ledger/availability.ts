@@ -4,18 +4,13 @@ import { isResyncPending } from "../../../host/replica/context.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 /** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
-export function findException(
-  { operator, oracle }: LedgerContext,
-  majority: readonly LedgerHost[],
-): string | undefined {
+export function findException({ operator }: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
   if (operator.isRunning("a disaster")) return "the cluster is being recovered";
   const { skippedOn } = operator.fatalCommands;
   if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
     return "a command ends the process, and is skipped only on members that are away";
   for (const { up } of majority) {
     if (up === undefined) continue;
-    if (oracle.state === "disputed" && up.operations["guards"].previous.isWrong)
-      return "a member takes a disputed skip for a wrong previous";
     const context = up.operations["context"];
     const { failedActivations = {}, resync } = context.record.facts;
     const isOpen = ([index, result]: [string, string]) =>
