@@ -167,7 +167,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
     const member = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal, notice };
     const { notices } = this.#events;
-    const phases = new StartPhases({ node, queue, runtime, signal }, () => this.#guards.checkProgram());
+    const phases = new StartPhases({ ...member, interpreter, queue }, () => this.#guards.checkProgram());
     const peers = () => this.#lifecycle.roster.peers();
     const standing = () => this.#guards.standing();
     const context = { ...member, machine, store, interpreter, queue, notices, phases, peers, standing };
@@ -194,9 +194,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       forwarding,
       timeout,
       maxPending,
-      hasSynced: () => phases.hasReached("checking"),
       stalls,
-      replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
       activationFailure: () => guards.upgrades.failureSummary,
       describeOutage: () => guards.monitor.describeOutage(),

@@ -20,7 +20,7 @@ type ByName<Value> = Readonly<Record<string, Value>>;
 export interface CallsOptions
   extends Omit<SchedulerOptions, "handlers" | "counts">,
     Pick<HandlerMonitorOptions, "onThrow">,
-    Pick<QueriesOptions, "replayEnd" | "onError" | "hasSynced" | "activationFailure" | "describeOutage"> {
+    Pick<QueriesOptions, "phases" | "onError" | "activationFailure" | "describeOutage"> {
   readonly machine: Machine;
   readonly record: ReplicaRecord;
   /** Counts calls for the metrics. */

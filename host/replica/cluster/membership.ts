@@ -240,7 +240,7 @@ export class MemberChanges {
   }
 
   async #add(id: NodeId, { address, release, replaces }: JoinRequest): Promise<Response> {
-    const { node, phases } = this.#context;
+    const { node, phases, standing } = this.#context;
     const isReplacing = replaces !== undefined && node.roles(replaces) !== 0;
     if (node.roles(id) !== 0) {
       if (replaces !== undefined) await this.#promote(id, replaces);
@@ -257,6 +257,9 @@ export class MemberChanges {
       const obstacle = `the leader is still replaying its log, and so far ${error}`;
       return phases.hasReached("checking") ? { error } : { obstacle };
     }
+    // A leader that is copying or stalled may be waiting for this very change.
+    if (phases.isReplaying && standing().name === "starting")
+      return { obstacle: "the leader is still replaying its log" };
     const other = node
       .members()
       .find((member) => member.address === address && address !== "" && member.id !== replaces);

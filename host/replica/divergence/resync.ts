@@ -10,6 +10,7 @@
  *   saving    replaces its snapshots and its log by a new snapshot   done, or copying if a later order has another source
  *
  * The source saves too, before it sends anything: a replay, or a new member, might compute another state from its log.
+ * So a member that keeps its state saves only after its replay, or the snapshot would leave the disputed commands out.
  * A member that differs is *pending* until it is done. Its standing is "copying", and it passes no outcome on.
  *
  * An order that is given in touch with a majority overrules all that were given without one and that it has not met. If
@@ -232,8 +233,12 @@ export class Resync implements PeerSubscriber {
   }
 
   async #follow(): Promise<void> {
-    const { id, interpreter, notice, queue, record } = this.context;
+    const { heartbeat, id, interpreter, notice, phases, queue, record, runtime, signal } = this.context;
     while (this.#hasWork) {
+      if (!this.#isPending && phases.isReplaying) {
+        await sleep(runtime, heartbeat, signal);
+        continue;
+      }
       const { from, number } = this.order;
       this.#followedAt = interpreter.index;
       if (this.#isPending) await queue.exclusively(async () => void (await this.#takeCopy()));
@@ -242,7 +247,7 @@ export class Resync implements PeerSubscriber {
       // The operator has settled all differences up to here.
       interpreter.journal.ignoreUpTo(index);
       const isRecorded = await succeeds(record.update({ wrongUpTo: index }));
-      if (!isRecorded) await sleep(this.context.runtime, this.context.electionTimeout, this.context.signal);
+      if (!isRecorded) await sleep(runtime, this.context.electionTimeout, signal);
       else if (number === this.order.number && (this.hasCopy || !this.#isPending)) {
         invariant((record.durableFacts.wrongUpTo ?? 0) >= index, "a member reports a resync only once it is durable");
         if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });

@@ -6,12 +6,17 @@
  *   checking    the state has everything that was committed before this start, and the program is checked against it
  *   caught up   the checks have ended
  *
+ * In the phases "opening" and "loaded", a restarted member is *replaying* until it is back where it had been. Its state
+ * and its version are those of an earlier entry meanwhile, so nothing may act on them. See {@link isReplaying}.
+ *
  * The member's admission to its cluster has phases of its own (member/lifecycle.ts).
  */
 
 import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
 import type { ClusterContext } from "../../member/context.js";
+import type { ReplicaRecord } from "../../member/directory/replica-record.js";
+import type { Interpreter } from "../state/interpreter.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 
 const PHASES = ["opening", "loaded", "checking", "caught up"] as const;
@@ -20,7 +25,15 @@ type Phase = (typeof PHASES)[number];
 /** The longest pause between two attempts to reach the leader, in ms. */
 const RETRY_MS = 20;
 
+interface StartContext extends Pick<ClusterContext, "node" | "runtime" | "signal"> {
+  readonly interpreter: Interpreter;
+  readonly queue: QueuedMachine;
+  readonly record: ReplicaRecord;
+}
+
 export class StartPhases {
+  /** The last command that an earlier run has finished. If that run had a log, it counts as at least 1. */
+  readonly #lastCommand: number;
   #phase: Phase = "opening";
   #logEnd: number | undefined;
   #onLoaded = () => {};
@@ -32,9 +45,28 @@ export class StartPhases {
 
   /** `check` does the work of the phase "checking". */
   constructor(
-    private readonly context: Pick<ClusterContext, "node" | "runtime" | "signal"> & { readonly queue: QueuedMachine },
+    private readonly context: StartContext,
     private readonly check: () => Promise<void>,
-  ) {}
+  ) {
+    this.#lastCommand = Math.max(context.interpreter.journal.last, context.record.facts.hasLog ? 1 : 0);
+  }
+
+  /**
+   * Whether this member has yet to apply a command or an activation again that it had reached before its restart.
+   * Unlike the phase "checking", the end of the replay needs no new commit, which waiting peers could prevent.
+   */
+  get isReplaying(): boolean {
+    const { interpreter, record } = this.context;
+    const { failedActivations = {}, versionEntries = {} } = record.facts;
+    const activations = Object.keys(versionEntries).filter((index) => !(index in failedActivations));
+    const end = Math.max(this.#lastCommand, interpreter.storedIndex, ...activations.map(Number));
+    return interpreter.completedIndex < end && !this.hasReached("checking");
+  }
+
+  /** Whether the replay has yet to bring commands into the machine's own state. A durable store has them already. */
+  get lacksCommands(): boolean {
+    return this.context.interpreter.heldIndex < this.#lastCommand && !this.hasReached("checking");
+  }
 
   /** The end of the log that this run has found on the disk. Use it only once the node has read its disk. */
   get logEnd(): number {

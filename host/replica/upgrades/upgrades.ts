@@ -108,9 +108,10 @@ export class Upgrades implements LeaderDuties {
 
   /** On any member: gives a notice when an activation begins to wait, or waits for other members than before. */
   reportWait(): void {
-    const { interpreter, node, notices } = this.#context;
+    const { interpreter, node, notices, phases } = this.#context;
     const { active } = interpreter.versions;
-    if (active.version === 0 || node.status.leader === 0) return;
+    // Until the member has caught up, the activation may lie in the rest of its log.
+    if (!phases.hasReached("checking") || active.version === 0 || node.status.leader === 0) return;
     const wanted = this.#releases().find((release) => !supports(active, release));
     const wait = wanted === undefined ? "" : this.#describeWait(active, wanted);
     notices.onChange("activation", wait === "" ? undefined : { kind: "upgrade-waits", message: wait });

@@ -117,6 +117,7 @@ class Process {
       resumedAt,
       lastOutcome: journal.last,
       lastCommand: this.#lastCommand,
+      lastFound: journal.lastAtStart,
       snapshotIndex,
       oldestSnapshot: indexes.length === 0 ? 0 : Math.min(...indexes),
       isLoading: this.#hasLoaded,
@@ -129,6 +130,7 @@ class Process {
       replicated: isSettled && index > 0 ? this.#readReplicated() : {},
       hasJoined: operations.parts.join !== undefined,
       isNew: host.isNew,
+      hasSynced: phases.hasReached("checking"),
       isCaughtUp: phases.hasReached("caught up"),
     };
   }

@@ -80,6 +80,8 @@ export interface Member {
   readonly lastOutcome: number;
   /** The last command that this process has run or skipped, and has finished. */
   readonly lastCommand: number;
+  /** The last command whose outcome this process has found on its disk. */
+  readonly lastFound: number;
 
   /** The node's newest snapshot, and the oldest one that it may fall back on. */
   readonly snapshotIndex: number;
@@ -101,6 +103,8 @@ export interface Member {
   /** Whether the member was added to a running cluster, and whether this is its first process since then. */
   readonly hasJoined: boolean;
   readonly isNew: boolean;
+  /** Whether the process has applied all that was committed before its start, and has then checked its program. */
+  readonly hasSynced: boolean;
   readonly isCaughtUp: boolean;
 }
 
@@ -360,6 +364,17 @@ const REPLAY = {
     always: ({ lastCommand, lastOutcome }) => lastOutcome >= lastCommand,
     restart: ({ lastOutcome }, before, { losesWrites }) =>
       losesWrites || lastOutcome >= before.lastCommand || before.status.code?.version !== before.version,
+  },
+  "replays-come-first": {
+    says: "Until it has replayed its commands, a member neither saves its state for a resync nor admits a member.",
+    step(member, before, cluster) {
+      const { completedIndex, facts, hasSynced, id, lastFound, leader, peers, status } = member;
+      if (hasSynced) return true;
+      const saves = finishes(member, before, cluster) && !isPending(before.facts.resync, id);
+      const leads = leader === id && before.leader === id && before.status.standing === "starting";
+      const admits = leads && status.standing === "starting" && peers.some((peer) => !before.peers.includes(peer));
+      return !(saves && (facts.wrongUpTo ?? 0) < lastFound) && !(admits && completedIndex < lastFound);
+    },
   },
   "programs-are-noted": {
     says: "A member that has caught up has recorded its program's version, and has cleared `intactIndex`.",

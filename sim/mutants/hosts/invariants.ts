@@ -58,6 +58,7 @@ const EDITS: Readonly<Record<keyof typeof INVARIANTS, readonly [Edit, ...Edit[]]
     edit("state/outcome-journal", "this.#firstChanged = 0;", "this.#firstChanged = this.last = 0;"),
   ],
   "outcomes-survive": [edit(INTERPRETER, "this.journal.flush();")],
+  "replays-come-first": [edit("start/phases", "interpreter.completedIndex < end", "end < 0")],
   "programs-are-noted": [
     edit("divergence/previous-guard", "machine.version) this.#keepSince();", "machine.version) void 0;"),
   ],

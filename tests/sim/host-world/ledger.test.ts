@@ -78,7 +78,8 @@ describe("a world of replicas", () => {
     ["a member records a failed migration while it stops", 242300092],
     ["only a member outside the bare majority knows of a skip", 242300411],
     ["a recovered member remembers a resync of its former cluster", 242300901],
-    ["a skip during a roll-out looks like a wrong previous, as the manual warns", 242301057],
+    ["a member with previous skips a command that a peer has finished", 242301057],
+    ["the source of a resync restarts before its snapshot", 242301414],
     ["the operator drops a command in a resync, and then returns to the first source", 242301974],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
