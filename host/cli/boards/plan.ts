@@ -10,7 +10,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { removeTree } from "../../base/file-tree.js";
@@ -94,7 +94,7 @@ export async function settleBoards(
   { datagramKey, httpPort, machine }: BoardsSettings,
 ): Promise<BoardsPlan> {
   const found = readPlan(directory);
-  settleMachine(directory, machine, found === undefined);
+  await settleMachine(directory, machine, found === undefined);
   const before = found ?? (await newPlan(httpPort));
   if (found !== undefined) await expectPorts(directory, found, httpPort);
   const key = datagramKey ?? (found === undefined && machine !== undefined ? makeKey(directory) : undefined);
@@ -111,7 +111,7 @@ function makeKey(directory: string): string {
   return file;
 }
 
-function settleMachine(directory: string, machine: Uint8Array | undefined, isNew: boolean): void {
+async function settleMachine(directory: string, machine: Uint8Array | undefined, isNew: boolean): Promise<void> {
   const file = join(directory, MACHINE_FILE);
   if (isNew && machine === undefined) removeTree(file);
   if (machine === undefined) return;
@@ -120,8 +120,7 @@ function settleMachine(directory: string, machine: Uint8Array | undefined, isNew
       `the boards in ${directory} run another machine: give another --data, delete the directory, or build it with --previous`,
     );
   }
-  writeFileSync(`${file}.new`, machine, { flush: true });
-  renameSync(`${file}.new`, file);
+  await replaceFile(file, machine);
 }
 
 /**

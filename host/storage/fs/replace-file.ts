@@ -19,9 +19,10 @@ export function finalName(name: string): string {
  * disk.
  * @throws {StorageError} that says what to do
  */
-export function replaceFile(file: string, text: string, fileSystem?: FileSystem): Promise<void> {
+export function replaceFile(file: string, contents: string | Uint8Array, fileSystem?: FileSystem): Promise<void> {
   const fs = new CheckedFileSystem(fileSystem ?? new NodeFileSystem());
-  return replaceFileWith(fs, file, (opened) => opened.write(new TextEncoder().encode(text), 0));
+  const bytes = typeof contents === "string" ? new TextEncoder().encode(contents) : contents;
+  return replaceFileWith(fs, file, (opened) => opened.write(bytes, 0));
 }
 
 /** Like {@link replaceFile}, with the contents that a function writes. */
