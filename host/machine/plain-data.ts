@@ -191,13 +191,16 @@ function hasEmptyPrototype(value: object): boolean {
   return Object.getPrototypeOf(prototype) === null && Reflect.ownKeys(prototype).length === 0;
 }
 
-/** What to pass instead of an object of dayjs, Moment, Luxon or MobX, as a sentence to append. */
+/** What to pass instead of an object of dayjs, Moment, Luxon, MobX or the user's own class, as a sentence to append. */
 function hintFor(value: unknown): string {
   const object: object = Object(value);
   const method = ["toDate", "toJSDate"].find((name) => name in object);
   if (method !== undefined) return `. Pass value.${method}() instead`;
   const isObservable = Object.getOwnPropertySymbols(object).some((key) => key.description?.startsWith("mobx"));
-  return isObservable ? ". Pass MobX's toJS(value) instead" : "";
+  if (isObservable) return ". Pass MobX's toJS(value) instead";
+  // structuredClone would refuse a built-in class such as URL, or keep one such as RegExp.
+  const isOwnClass = dataKindOf(object) === undefined && Object.prototype.toString.call(object) === "[object Object]";
+  return isOwnClass ? ". Pass its fields in a plain object instead, such as structuredClone(value)" : "";
 }
 
 function isScalar(value: unknown): boolean {

@@ -83,6 +83,16 @@ describe("plain data", () => {
     expect(() => check({ query })).toThrow("state.query is an instance of a class");
   });
 
+  it("is suggested in place of a class instance, but not in a message that members store", () => {
+    const order = new (class Order {
+      id = 7;
+    })();
+    expect(() => copyData({ order }, "", "input")).toThrow(/such as structuredClone\(value\)$/);
+    deepStrictEqual(copyData(structuredClone(order), "", "input"), { id: 7 });
+    expect(() => copyData(order, "", "result")).toThrow(/null and undefined$/);
+    expect(() => copyData(new URL("https://example.org"), "", "input")).toThrow(/null and undefined$/);
+  });
+
   it.each([
     [{ "a b": [Symbol()] }, 'input["a b"][0] is a symbol'],
     [new Set([1, /x/]), "input.values()[1] is an instance of RegExp"],
