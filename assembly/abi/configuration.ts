@@ -39,10 +39,10 @@ export namespace ConfigurationFlag {
 }
 
 export namespace MemberRole {
-  /** Votes and counts, in the incoming set of a joint configuration. */
+  /** Votes, and counts towards the quorum: in a joint configuration, that of the incoming set. */
   // @ts-ignore: decorator
   @inline export const VOTER: u32 = 1;
-  /** Votes and counts in the outgoing set of a joint configuration. */
+  /** Votes, and counts towards the quorum of the outgoing set of a joint configuration. */
   // @ts-ignore: decorator
   @inline export const OUTGOING: u32 = 2;
   /** Receives the log, but is never counted and never campaigns. */

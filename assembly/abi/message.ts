@@ -51,7 +51,7 @@ export class Append {
   commit: u64;
   /** Number of the leader's heartbeat round, echoed. ReadIndex requests wait for it. */
   round: u64;
-  /** The leader's time when it sent this, in ms, echoed. Contact and leases count from it. */
+  /** The leader's time when it sent this, in ms, echoed in the reply. Contact and leases are timed from it. */
   sent: u64;
   /** Number of this message among those with entries to this follower, echoed. It frees room in the in-flight window. */
   sequence: u32;

@@ -47,7 +47,7 @@ export class Node {
 
   // The most used fields come first: a field among the first 128 bytes costs one byte less at each use.
 
-  /** Bits of Due that are due to every member. */
+  /** The messages that are pending for every member, as bits of Due. */
   dueToAll: u32;
   /** Bits of TimerAction for the next flush. */
   timers: u32;
@@ -136,8 +136,8 @@ export class Node {
   /** The `next` of those followers. */
   sharedNext: u64;
   /**
-   * Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is the
-   * term.
+   * Leader: normally 0. If it was elected by its own vote alone, the first index of its term: once that entry is
+   * durable, so is the term.
    * @formerly officeIndex
    */
   soleVoteIndex: u64;
@@ -167,7 +167,7 @@ export class Node {
 
   // The snapshot that is being received.
 
-  /** Its index; 0 if none is. */
+  /** Index of the snapshot that is being received; 0 if there is none. */
   incomingIndex: u64;
   /** Its term. */
   incomingTerm: u64;

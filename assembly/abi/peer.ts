@@ -77,17 +77,17 @@ export class Peer {
   chunkSent: u64;
   /** Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   chunkLost: u32;
-  /** Leader: the bytes that the link carries in time. `credit <= capacity`. */
+  /** Leader: the bytes that the link can deliver within the target round-trip time. `credit <= capacity`. */
   capacity: u32;
-  /** Leader: the bytes that an empty link carries in time if they are sent at once. */
+  /** Leader: the bytes that an idle link can deliver within that time if they are sent at once. */
   burst: u32;
-  /** Leader: most bytes of entries, or of a snapshot, in one message. */
+  /** Leader: maximum bytes of entries, or of a snapshot, in one message. */
   messageBytes: u32;
   /** Leader: 1 if nothing was in flight ahead of the timed message. */
   timedAlone: u32;
   /** Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   loneRoundTrip: u32;
-  /** Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  /** Leader: the network latency within `loneRoundTrip`, which a heartbeat also incurs. */
   latency: u32;
   /** Leader: age of the `sent` in the latest reply when it arrived, in ms. */
   replyDelay: u32;

@@ -65,16 +65,16 @@ export class Plan {
 
 /** The limits of a plan's fields. */
 export namespace PlanLimit {
-  /** Most members of a configuration: quorums are counted by comparing all pairs. */
+  /** Maximum members of a configuration: quorums are counted by comparing all pairs. */
   // @ts-ignore: decorator
   @inline export const NODES: u32 = 64;
-  /** Fewest entries in a window: so that some can be in flight while others are written. */
+  /** Minimum entries in a window, so that some can be in flight while others are written. */
   // @ts-ignore: decorator
   @inline export const WINDOW_ENTRIES_MIN: u32 = 16;
-  /** Most entries in a window: bounds every loop over the window. */
+  /** Maximum entries in a window: bounds every loop over the window. */
   // @ts-ignore: decorator
   @inline export const WINDOW_ENTRIES: u32 = 1 << 22;
-  /** Most bytes in a window; offsets stay well inside 32 bits. */
+  /** Maximum bytes in a window; offsets stay well inside 32 bits. */
   // @ts-ignore: decorator
   @inline export const WINDOW_BYTES: u32 = 1 << 30;
   /** Shortest `maxMessage`: the longest fixed part of a message and some payload. */
@@ -83,14 +83,16 @@ export namespace PlanLimit {
   /** Longest `maxMessage`. */
   // @ts-ignore: decorator
   @inline export const MESSAGE: u32 = 1 << 24;
-  /** Most messages in flight to one follower. */
+  /** Maximum messages in flight to one follower. */
   // @ts-ignore: decorator
   @inline export const INFLIGHT: u32 = 1024;
-  /** Most bytes of an address: its length is one byte in a configuration. */
+  /** Maximum bytes of an address: its length is one byte in a configuration. */
   // @ts-ignore: decorator
   @inline export const ADDRESS: u32 = 248;
-  /** How many terms are remembered for entries that have left the window, the newest ones. Leaders that commit nothing cannot leave
-   * a log that parts from the current leader's further back. */
+  /**
+   * How many terms are remembered for entries that have left the window, the newest ones. Leaders that commit nothing
+   * cannot make a log diverge from the current leader's further back than this.
+   */
   // @ts-ignore: decorator
   @inline export const TERMS: u32 = 32;
   /** Largest drift of clocks that leases can allow for, in thousandths. */

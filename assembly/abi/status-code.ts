@@ -75,7 +75,10 @@ export namespace StatusCode {
   /** The leader has not committed an entry of its own term yet: try again when it has (thesis 4.1, 6.4). */
   // @ts-ignore: decorator
   @inline export const NOT_READY: i32 = -36;
-  /** A new voter must be a learner first, and keep up: it answers, and has received what is committed, or that is on its way. */
+  /**
+   * A new voter must first be a learner that has caught up: it responds, and all committed entries have reached it or
+   * are in flight.
+   */
   // @ts-ignore: decorator
   @inline export const NOT_CAUGHT_UP: i32 = -37;
   /** No member that can lead has this id. */
@@ -99,13 +102,13 @@ export namespace StatusCode {
   // @ts-ignore: decorator
   @inline export const NO_QUORUM: i32 = -43;
 
-  /** Reason of a stop: the host refused a storage effect. */
+  /** Fatal: the host refused a storage effect. */
   // @ts-ignore: decorator
   @inline export const STORAGE_FAILED: i32 = -48;
-  /** Reason of a stop: the state machine refused a committed entry. */
+  /** Fatal: the state machine refused a committed entry. */
   // @ts-ignore: decorator
   @inline export const MACHINE_FAILED: i32 = -49;
-  /** Reason of a stop: the log conflicts with the leader's at an entry that has left the window, and too little is known about it:
+  /** Fatal: the log conflicts with the leader's at an entry that has left the window, and too little is known about it:
    * its term is older than the newest PlanLimit.TERMS, or a configuration lies in between. Restart the node with a larger
    * window. */
   // @ts-ignore: decorator

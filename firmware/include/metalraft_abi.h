@@ -60,9 +60,9 @@ METALRAFT_ABI_ASSERT(metalraft_member_size, offsetof(metalraft_member, reserved)
 #define METALRAFT_CONFIGURATION_FLAG_AUTO_LEAVE UINT32_C(2)
 
 /* MemberRole. */
-/* Votes and counts, in the incoming set of a joint configuration. */
+/* Votes, and counts towards the quorum: in a joint configuration, that of the incoming set. */
 #define METALRAFT_MEMBER_ROLE_VOTER UINT32_C(1)
-/* Votes and counts in the outgoing set of a joint configuration. */
+/* Votes, and counts towards the quorum of the outgoing set of a joint configuration. */
 #define METALRAFT_MEMBER_ROLE_OUTGOING UINT32_C(2)
 /* Receives the log, but is never counted and never campaigns. */
 #define METALRAFT_MEMBER_ROLE_LEARNER UINT32_C(4)
@@ -239,7 +239,7 @@ typedef struct metalraft_append {
   uint64_t commit;
   /* Number of the leader's heartbeat round, echoed. ReadIndex requests wait for it. */
   uint64_t round;
-  /* The leader's time when it sent this, in ms, echoed. Contact and leases count from it. */
+  /* The leader's time when it sent this, in ms, echoed in the reply. Contact and leases are timed from it. */
   uint64_t sent;
   /* Number of this message among those with entries to this follower, echoed. It frees room in the in-flight window. */
   uint32_t sequence;
@@ -501,7 +501,7 @@ typedef struct metalraft_node {
   uint64_t now;
   /* Index of the entry with the current configuration; at most `snapshotIndex` if it came with the snapshot. */
   uint64_t configuration_index;
-  /* Bits of Due that are due to every member. */
+  /* The messages that are pending for every member, as bits of Due. */
   uint32_t due_to_all;
   /* Bits of TimerAction for the next flush. */
   uint32_t timers;
@@ -575,8 +575,8 @@ typedef struct metalraft_node {
   /* The `next` of those followers. */
   uint64_t shared_next;
   /*
-   * Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is the
-   * term.
+   * Leader: normally 0. If it was elected by its own vote alone, the first index of its term: once that entry is
+   * durable, so is the term.
    */
   uint64_t sole_vote_index;
   /*
@@ -613,7 +613,7 @@ typedef struct metalraft_node {
   uint32_t idle_rounds;
   /* Length of the InstallSnapshot in the outbox that waits for the next flush; 0 if none. */
   uint32_t chunk_length;
-  /* Its index; 0 if none is. */
+  /* Index of the snapshot that is being received; 0 if there is none. */
   uint64_t incoming_index;
   /* Its term. */
   uint64_t incoming_term;
@@ -932,17 +932,17 @@ typedef struct metalraft_peer {
   uint64_t chunk_sent;
   /* Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   uint32_t chunk_lost;
-  /* Leader: the bytes that the link carries in time. `credit <= capacity`. */
+  /* Leader: the bytes that the link can deliver within the target round-trip time. `credit <= capacity`. */
   uint32_t capacity;
-  /* Leader: the bytes that an empty link carries in time if they are sent at once. */
+  /* Leader: the bytes that an idle link can deliver within that time if they are sent at once. */
   uint32_t burst;
-  /* Leader: most bytes of entries, or of a snapshot, in one message. */
+  /* Leader: maximum bytes of entries, or of a snapshot, in one message. */
   uint32_t message_bytes;
   /* Leader: 1 if nothing was in flight ahead of the timed message. */
   uint32_t timed_alone;
   /* Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   uint32_t lone_round_trip;
-  /* Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  /* Leader: the network latency within `loneRoundTrip`, which a heartbeat also incurs. */
   uint32_t latency;
   /* Leader: age of the `sent` in the latest reply when it arrived, in ms. */
   uint32_t reply_delay;
@@ -1165,25 +1165,25 @@ METALRAFT_ABI_ASSERT(metalraft_plan_reserved1, offsetof(metalraft_plan, reserved
 METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + sizeof(uint64_t) == METALRAFT_PLAN_SIZE);
 
 /* PlanLimit. The limits of a plan's fields. */
-/* Most members of a configuration: quorums are counted by comparing all pairs. */
+/* Maximum members of a configuration: quorums are counted by comparing all pairs. */
 #define METALRAFT_PLAN_LIMIT_NODES UINT32_C(64)
-/* Fewest entries in a window: so that some can be in flight while others are written. */
+/* Minimum entries in a window, so that some can be in flight while others are written. */
 #define METALRAFT_PLAN_LIMIT_WINDOW_ENTRIES_MIN UINT32_C(16)
-/* Most entries in a window: bounds every loop over the window. */
+/* Maximum entries in a window: bounds every loop over the window. */
 #define METALRAFT_PLAN_LIMIT_WINDOW_ENTRIES UINT32_C(4194304)
-/* Most bytes in a window; offsets stay well inside 32 bits. */
+/* Maximum bytes in a window; offsets stay well inside 32 bits. */
 #define METALRAFT_PLAN_LIMIT_WINDOW_BYTES UINT32_C(1073741824)
 /* Shortest `maxMessage`: the longest fixed part of a message and some payload. */
 #define METALRAFT_PLAN_LIMIT_MESSAGE_MIN UINT32_C(256)
 /* Longest `maxMessage`. */
 #define METALRAFT_PLAN_LIMIT_MESSAGE UINT32_C(16777216)
-/* Most messages in flight to one follower. */
+/* Maximum messages in flight to one follower. */
 #define METALRAFT_PLAN_LIMIT_INFLIGHT UINT32_C(1024)
-/* Most bytes of an address: its length is one byte in a configuration. */
+/* Maximum bytes of an address: its length is one byte in a configuration. */
 #define METALRAFT_PLAN_LIMIT_ADDRESS UINT32_C(248)
 /*
  * How many terms are remembered for entries that have left the window, the newest ones. Leaders that commit nothing
- * cannot leave a log that parts from the current leader's further back.
+ * cannot make a log diverge from the current leader's further back than this.
  */
 #define METALRAFT_PLAN_LIMIT_TERMS UINT32_C(32)
 /* Largest drift of clocks that leases can allow for, in thousandths. */
@@ -1257,8 +1257,8 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
 /* The leader has not committed an entry of its own term yet: try again when it has (thesis 4.1, 6.4). */
 #define METALRAFT_STATUS_NOT_READY (-36)
 /*
- * A new voter must be a learner first, and keep up: it answers, and has received what is committed, or that is on its
- * way.
+ * A new voter must first be a learner that has caught up: it responds, and all committed entries have reached it or are
+ * in flight.
  */
 #define METALRAFT_STATUS_NOT_CAUGHT_UP (-37)
 /* No member that can lead has this id. */
@@ -1280,14 +1280,14 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
  * Nothing could be committed any more. `forceReconfigure` does it anyway.
  */
 #define METALRAFT_STATUS_NO_QUORUM (-43)
-/* Reason of a stop: the host refused a storage effect. */
+/* Fatal: the host refused a storage effect. */
 #define METALRAFT_STATUS_STORAGE_FAILED (-48)
-/* Reason of a stop: the state machine refused a committed entry. */
+/* Fatal: the state machine refused a committed entry. */
 #define METALRAFT_STATUS_MACHINE_FAILED (-49)
 /*
- * Reason of a stop: the log conflicts with the leader's at an entry that has left the window, and too little is known
- * about it: its term is older than the newest PlanLimit.TERMS, or a configuration lies in between. Restart the node
- * with a larger window.
+ * Fatal: the log conflicts with the leader's at an entry that has left the window, and too little is known about it:
+ * its term is older than the newest PlanLimit.TERMS, or a configuration lies in between. Restart the node with a larger
+ * window.
  */
 #define METALRAFT_STATUS_WINDOW_TOO_SMALL (-50)
 

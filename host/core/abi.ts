@@ -49,9 +49,9 @@ export const ConfigurationFlagName: Readonly<Record<number, string>> = {
 };
 
 export const MemberRole = {
-  /** Votes and counts, in the incoming set of a joint configuration. */
+  /** Votes, and counts towards the quorum: in a joint configuration, that of the incoming set. */
   VOTER: 1,
-  /** Votes and counts in the outgoing set of a joint configuration. */
+  /** Votes, and counts towards the quorum of the outgoing set of a joint configuration. */
   OUTGOING: 2,
   /** Receives the log, but is never counted and never campaigns. */
   LEARNER: 4,
@@ -264,7 +264,7 @@ export const Append = {
   commit: 16,
   /** u64. Number of the leader's heartbeat round, echoed. ReadIndex requests wait for it. */
   round: 24,
-  /** u64. The leader's time when it sent this, in ms, echoed. Contact and leases count from it. */
+  /** u64. The leader's time when it sent this, in ms, echoed in the reply. Contact and leases are timed from it. */
   sent: 32,
   /**
    * u32. Number of this message among those with entries to this follower, echoed. It frees room in the in-flight
@@ -510,7 +510,7 @@ export const Node = {
   now: 88,
   /** u64. Index of the entry with the current configuration; at most `snapshotIndex` if it came with the snapshot. */
   configurationIndex: 96,
-  /** u32. Bits of Due that are due to every member. */
+  /** u32. The messages that are pending for every member, as bits of Due. */
   dueToAll: 104,
   /** u32. Bits of TimerAction for the next flush. */
   timers: 108,
@@ -586,8 +586,8 @@ export const Node = {
   /** u64. The `next` of those followers. */
   sharedNext: 296,
   /**
-   * u64. Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is
-   * the term.
+   * u64. Leader: normally 0. If it was elected by its own vote alone, the first index of its term: once that entry is
+   * durable, so is the term.
    */
   soleVoteIndex: 304,
   /** @deprecated Use `soleVoteIndex`. */
@@ -629,7 +629,7 @@ export const Node = {
   idleRounds: 368,
   /** u32. Length of the InstallSnapshot in the outbox that waits for the next flush; 0 if none. */
   chunkLength: 372,
-  /** u64. Its index; 0 if none is. */
+  /** u64. Index of the snapshot that is being received; 0 if there is none. */
   incomingIndex: 376,
   /** u64. Its term. */
   incomingTerm: 384,
@@ -866,17 +866,17 @@ export const Peer = {
   chunkSent: 208,
   /** u32. Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   chunkLost: 216,
-  /** u32. Leader: the bytes that the link carries in time. `credit <= capacity`. */
+  /** u32. Leader: the bytes that the link can deliver within the target round-trip time. `credit <= capacity`. */
   capacity: 220,
-  /** u32. Leader: the bytes that an empty link carries in time if they are sent at once. */
+  /** u32. Leader: the bytes that an idle link can deliver within that time if they are sent at once. */
   burst: 224,
-  /** u32. Leader: most bytes of entries, or of a snapshot, in one message. */
+  /** u32. Leader: maximum bytes of entries, or of a snapshot, in one message. */
   messageBytes: 228,
   /** u32. Leader: 1 if nothing was in flight ahead of the timed message. */
   timedAlone: 232,
   /** u32. Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   loneRoundTrip: 236,
-  /** u32. Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  /** u32. Leader: the network latency within `loneRoundTrip`, which a heartbeat also incurs. */
   latency: 240,
   /** u32. Leader: age of the `sent` in the latest reply when it arrived, in ms. */
   replyDelay: 244,
@@ -992,25 +992,25 @@ export const Plan = {
 
 /** The limits of a plan's fields. */
 export const PlanLimit = {
-  /** Most members of a configuration: quorums are counted by comparing all pairs. */
+  /** Maximum members of a configuration: quorums are counted by comparing all pairs. */
   NODES: 64,
-  /** Fewest entries in a window: so that some can be in flight while others are written. */
+  /** Minimum entries in a window, so that some can be in flight while others are written. */
   WINDOW_ENTRIES_MIN: 16,
-  /** Most entries in a window: bounds every loop over the window. */
+  /** Maximum entries in a window: bounds every loop over the window. */
   WINDOW_ENTRIES: 4194304,
-  /** Most bytes in a window; offsets stay well inside 32 bits. */
+  /** Maximum bytes in a window; offsets stay well inside 32 bits. */
   WINDOW_BYTES: 1073741824,
   /** Shortest `maxMessage`: the longest fixed part of a message and some payload. */
   MESSAGE_MIN: 256,
   /** Longest `maxMessage`. */
   MESSAGE: 16777216,
-  /** Most messages in flight to one follower. */
+  /** Maximum messages in flight to one follower. */
   INFLIGHT: 1024,
-  /** Most bytes of an address: its length is one byte in a configuration. */
+  /** Maximum bytes of an address: its length is one byte in a configuration. */
   ADDRESS: 248,
   /**
    * How many terms are remembered for entries that have left the window, the newest ones. Leaders that commit nothing
-   * cannot leave a log that parts from the current leader's further back.
+   * cannot make a log diverge from the current leader's further back than this.
    */
   TERMS: 32,
   /** Largest drift of clocks that leases can allow for, in thousandths. */
@@ -1114,8 +1114,8 @@ export const StatusCode = {
   /** The leader has not committed an entry of its own term yet: try again when it has (thesis 4.1, 6.4). */
   NOT_READY: -36,
   /**
-   * A new voter must be a learner first, and keep up: it answers, and has received what is committed, or that is on its
-   * way.
+   * A new voter must first be a learner that has caught up: it responds, and all committed entries have reached it or
+   * are in flight.
    */
   NOT_CAUGHT_UP: -37,
   /** No member that can lead has this id. */
@@ -1137,14 +1137,14 @@ export const StatusCode = {
    * Nothing could be committed any more. `forceReconfigure` does it anyway.
    */
   NO_QUORUM: -43,
-  /** Reason of a stop: the host refused a storage effect. */
+  /** Fatal: the host refused a storage effect. */
   STORAGE_FAILED: -48,
-  /** Reason of a stop: the state machine refused a committed entry. */
+  /** Fatal: the state machine refused a committed entry. */
   MACHINE_FAILED: -49,
   /**
-   * Reason of a stop: the log conflicts with the leader's at an entry that has left the window, and too little is known
-   * about it: its term is older than the newest PlanLimit.TERMS, or a configuration lies in between. Restart the node
-   * with a larger window.
+   * Fatal: the log conflicts with the leader's at an entry that has left the window, and too little is known about it:
+   * its term is older than the newest PlanLimit.TERMS, or a configuration lies in between. Restart the node with a
+   * larger window.
    */
   WINDOW_TOO_SMALL: -50,
 } as const;

@@ -1,7 +1,7 @@
 /*
- * The embedding of the core in an engine: loads the module, makes nodes in its linear memory, takes inputs and hands out
- * effects. Portable C99; it assumes a little-endian machine, one thread, and memory that the caller provides: one pool,
- * of which the engine takes everything at the start and nothing afterwards.
+ * Runs the Raft core in a WebAssembly engine: loads the module, creates nodes in its linear memory, and passes inputs
+ * in and effects out. Portable C99; it assumes a little-endian machine, one thread, and memory that the caller
+ * provides: one pool, from which the engine allocates only at startup.
  *
  *   metalraft_core_open     once; refuses a module of another sha256 or ABI version
  *   metalraft_core_create   makes a node of a plan, refuses a plan that does not fit
@@ -9,8 +9,8 @@
  *   metalraft_start
  *   metalraft_receive ...   inputs, and metalraft_flush, which calls the effects
  *
- * Functions of type int32_t return a METALRAFT_STATUS_* of the core, or METALRAFT_FAULT when something is wrong
- * that the core cannot say itself: then `core->fault` says what, and metalraft_fault_text says it to people.
+ * Functions of type int32_t return a METALRAFT_STATUS_* of the core, or METALRAFT_FAULT for an error that the core's
+ * own statuses do not cover. `core->fault` then has the details, and metalraft_fault_text formats them as text.
  */
 #ifndef METALRAFT_CORE_H
 #define METALRAFT_CORE_H
@@ -24,12 +24,12 @@
 extern "C" {
 #endif
 
-/* A status next to the core's own, which all lie in [-999, 2]: see `fault` of the core. */
+/* A status that differs from every METALRAFT_STATUS_*. The details are in `core->fault`. */
 #define METALRAFT_FAULT (-1000)
 
 #define METALRAFT_SHA256_BYTES 32
 
-/* The kinds of faults outside of the core's own rules. */
+/* Errors that the core's status codes do not cover. */
 typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_NONE = 0,
   /* The module's sha256 is not the one that this firmware was built for. */
@@ -40,11 +40,11 @@ typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_ABI = 3,
   /* The plan breaks a limit of the core (docs/reference/abi.md). */
   METALRAFT_FAULT_PLAN = 4,
-  /* The plan is sound, but its arena does not fit what is left of the arenas' memory. */
+  /* The plan is valid, but there is not enough arena memory left for it. */
   METALRAFT_FAULT_ARENA = 5,
-  /* The core trapped. The node is lost and has to be made anew from storage. */
+  /* The core trapped. The node is unusable, and must be recreated from storage. */
   METALRAFT_FAULT_TRAP = 6,
-  /* An invariant of the core is broken: as a trap. */
+  /* An invariant of the core was violated. Handle it like a trap. */
   METALRAFT_FAULT_INVARIANT = 7,
   /* An input is longer than the node's inbox. */
   METALRAFT_FAULT_LENGTH = 8
@@ -54,39 +54,49 @@ typedef enum metalraft_fault_kind {
 
 typedef struct metalraft_fault {
   metalraft_fault_kind kind;
-  /* Id of the node that it happened to; 0 if to none. */
+  /* Id of the affected node; 0 if none. */
   uint32_t node;
   /* The runtime's message, or the required and the available amount. */
   char detail[METALRAFT_FAULT_DETAIL];
 } metalraft_fault;
 
 /*
- * The effects of a flush, in the order of the durability contract: one function for each import. Pointers hold only
- * during the call. No function may call into the same node. All functions have to be there.
+ * The effects of a flush, in the order of the durability contract: one function for each import. Pointers are valid
+ * only during the call. No function may call into the same node. No function may be NULL.
  */
 typedef struct metalraft_effects {
-  /* Storage effects return a METALRAFT_STORAGE_ANSWER_*. */
+  /* Storage effects return a METALRAFT_STORAGE_RESULT_*. */
   int32_t (*hard_state)(void *context, uint64_t term, uint32_t vote);
   int32_t (*truncate)(void *context, uint64_t from);
   int32_t (*append)(void *context, uint64_t first, uint32_t count, uint64_t last_term, const uint8_t *entries,
                     uint32_t length);
   int32_t (*compact)(void *context, uint64_t index);
-  /* Copies whole entries: returns their bytes, 0 for later, below 0 for a failure. */
+  /*
+   * Copies whole entries. Returns the number of bytes copied, 0 to be asked again later, or a negative value on
+   * failure.
+   */
   int32_t (*read)(void *context, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity);
   void (*send)(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier);
   void (*arm)(void *context, uint32_t kind, uint32_t delay, uint32_t jitter);
   void (*cancel)(void *context, uint32_t kind);
   /* Returns 0, or anything else to stop the node. */
   int32_t (*apply)(void *context, uint64_t index, uint64_t term, const uint8_t *command, uint32_t length);
-  /* Copies a piece of the image: returns its bytes, fewer than `capacity` only where the image ends, or a
-   * METALRAFT_SNAPSHOT_ANSWER_*. */
+  /*
+   * Copies a chunk of the snapshot. Returns the number of bytes copied (less than `capacity` only at the end), or a
+   * METALRAFT_SNAPSHOT_RESULT_*.
+   */
   int32_t (*read_snapshot)(void *context, uint64_t index, uint64_t offset, uint8_t *into, uint32_t capacity,
                            uint32_t witness);
-  /* Takes a chunk of an image: returns 0 if taken. After the last one the image is made durable and then reported
-   * with metalraft_snapshot. */
+  /*
+   * Stores a chunk of a snapshot; returns 0 on success. After the last chunk, make the snapshot durable, and then call
+   * metalraft_snapshot.
+   */
   int32_t (*write_snapshot)(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                             uint32_t length, uint32_t last);
-  /* Reads with tickets up to this one may be served now (1), having applied `index`, or are refused (0). */
+  /*
+   * Completes all reads up to `ticket`. If `is_confirmed` is 1, `index` has been applied and they may be served; if it
+   * is 0, they are refused.
+   */
   void (*reads)(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed);
   void (*event)(void *context, uint32_t kind, uint64_t first, uint64_t second);
 } metalraft_effects;
@@ -95,7 +105,7 @@ typedef struct metalraft_effects {
 #define METALRAFT_EXPORT_NUMBER(name, signature) METALRAFT_EXPORT_##name,
 typedef enum metalraft_export { METALRAFT_EXPORTS(METALRAFT_EXPORT_NUMBER) METALRAFT_EXPORT_COUNT } metalraft_export;
 
-/* Most words that an export takes. */
+/* The maximum number of 32-bit words in an export's arguments. */
 #define METALRAFT_MAX_ARGUMENTS 16
 
 /* How to open a core. Everything pointed at must outlive it. */
@@ -115,16 +125,16 @@ typedef struct metalraft_core_options {
   uint32_t stack_bytes;
 } metalraft_core_options;
 
-/* The module in its engine. Its fields are the embedding's own, but for `fault` and `sha256`. */
+/* A loaded core module. All fields are private, except `fault` and `sha256`. */
 typedef struct metalraft_core {
-  /* First, so that an import finds the core by its instance. */
+  /* Must be the first field, so that imports can cast the instance pointer to the core. */
   mr_instance instance;
   metalraft_fault fault;
-  /* Digest of the module as it was found, also when it was refused. */
+  /* The module's actual digest; set even if the module was rejected. */
   uint8_t sha256[METALRAFT_SHA256_BYTES];
   int engine_is_started;
   void *functions[METALRAFT_EXPORT_COUNT];
-  /* How much of linear memory is for arenas, and where the plan of a node to be made is put. */
+  /* Bytes of linear memory reserved for arenas, and the address of the buffer for a new node's plan. */
   uint32_t arena_bytes;
   uint32_t plan_address;
   /* The node whose flush runs, or NULL. */
@@ -151,13 +161,13 @@ typedef struct metalraft_core_node {
 
 /* Starts the runtime and the module in it. METALRAFT_FAULT: nothing is left open; `core->fault` says why. */
 int32_t metalraft_core_open(metalraft_core *core, const metalraft_core_options *options);
-/* Gives everything back. All nodes must have been released, or are lost. */
+/* Frees all resources. Any node that has not been released becomes invalid. */
 void metalraft_core_close(metalraft_core *core);
 
-/* Makes a node. It is then to be restored and started. `node` must stay where it is until it is released. */
+/* Creates a node; restore and start it next. `node` must not move until it is released. */
 int32_t metalraft_core_create(metalraft_core *core, metalraft_core_node *node, const metalraft_plan *plan,
                               const metalraft_effects *effects, void *context);
-/* Gives the arena back. */
+/* Frees the node's arena. */
 void metalraft_core_release(metalraft_core_node *node);
 
 /*
@@ -174,7 +184,7 @@ int32_t metalraft_restore_snapshot(metalraft_core_node *node, uint64_t index, ui
 int32_t metalraft_restore_entries(metalraft_core_node *node, const uint8_t *entries, uint32_t length);
 int32_t metalraft_start(metalraft_core_node *node, uint64_t now);
 
-/* Inputs. Bytes may lie in the inbox already. */
+/* Inputs. A data pointer may point to the node's inbox. */
 int32_t metalraft_receive(metalraft_core_node *node, uint64_t now, const uint8_t *message, uint32_t length);
 int32_t metalraft_timer(metalraft_core_node *node, uint64_t now, uint32_t kind);
 int32_t metalraft_propose(metalraft_core_node *node, const uint8_t *command, uint32_t length);
@@ -193,7 +203,10 @@ int32_t metalraft_flush(metalraft_core_node *node, uint64_t now);
 /* 0, or METALRAFT_FAULT with a METALRAFT_FAULT_INVARIANT that has the number of the broken rule. */
 int32_t metalraft_check(metalraft_core_node *node);
 
-/* The fault's message, with the node's id and the core's sha256, in at most `capacity` bytes with the closing 0. */
+/*
+ * The fault's message, with the node's id and the core's sha256, in at most `capacity` bytes, including the terminating
+ * NUL.
+ */
 #define METALRAFT_FAULT_TEXT 320
 void metalraft_fault_text(const metalraft_core *core, char *text, uint32_t capacity);
 

@@ -12,7 +12,7 @@
 extern "C" {
 #endif
 
-/* Bytes of an engine's error text, with the closing 0. */
+/* The size of an engine's error message, including the terminating NUL. */
 #define MR_ENGINE_ERROR 128u
 
 typedef struct mr_instance_options {
@@ -20,7 +20,7 @@ typedef struct mr_instance_options {
   const uint8_t *bytes;
   uint32_t length;
   const uint8_t *sha256;
-  /* The stack that its calls may take: the interpreter's own, or a part of the caller's. */
+  /* The stack limit for calls into the module: on the interpreter's stack or, for compiled code, the caller's. */
   uint32_t stack_bytes;
   /* Linear memory for mr_instance_allocate, after the module's own data. */
   uint32_t heap_bytes;
@@ -31,7 +31,7 @@ typedef struct mr_instance {
   /* Linear memory never moves and never grows. */
   uint8_t *memory;
   uint32_t memory_bytes;
-  /* The engine's own. */
+  /* Private to the engine. */
   void *code;
   void *module;
   void *state;
@@ -68,14 +68,20 @@ uint32_t mr_engine_pool_needed(void);
 /* Takes memory from the pool; NULL if there is no room. */
 void *mr_engine_allocate(uint32_t bytes);
 void mr_engine_free(void *block);
-/* Changes the size of a block, which grows in place if it can. NULL if there is no room: the block stays. */
+/*
+ * Changes the size of a block, which grows in place if it can. Returns NULL if there is no room; the old block then
+ * stays valid.
+ */
 void *mr_engine_resize(void *block, uint32_t bytes);
 
 /* WAMR only: the first call takes a block of the system's heap, and keeps it until the engine stops. A machine whose
  * linear memory fits this reserve needs no room for it in the pool. */
 void mr_engine_reserve(uint32_t bytes);
 
-/* Offers the functions of an import module. The engine keeps the table, and may sort it. Returns whether it had room. */
+/*
+ * Registers the functions of an import module. The engine keeps the table, and may sort it. Returns whether it had
+ * room.
+ */
 int mr_engine_register(const char *module, mr_import *imports, uint32_t count);
 
 /* Returns 0, or -1 with the reason in `error`. Either way, mr_instance_close releases what was taken. */
@@ -85,7 +91,10 @@ void mr_instance_close(mr_instance *instance);
 /* An exported function; NULL if there is none of that name. */
 void *mr_instance_function(mr_instance *instance, const char *name);
 
-/* Calls a function. `words` has the arguments, and afterwards the result in front. If it does not return, `error` says why. */
+/*
+ * Calls a function. `words` holds the arguments, and the result overwrites its first elements. After a trap or a stack
+ * overflow, `error` has the reason.
+ */
 mr_call_result mr_instance_call(mr_instance *instance, void *function, uint32_t *words, uint32_t count,
                                 char error[MR_ENGINE_ERROR]);
 

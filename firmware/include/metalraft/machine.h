@@ -19,7 +19,7 @@ extern "C" {
 /* The longest result of a command. A leader keeps the latest results, for members that repeat a forwarded command. */
 #define METALRAFT_RESULT_BYTES 64u
 
-/* Room for a result. `length` is 0 at the call. */
+/* The output buffer for a result. `length` is 0 on entry. */
 typedef struct metalraft_buffer {
   uint8_t *bytes;
   uint32_t capacity;
@@ -51,19 +51,22 @@ enum {
   METALRAFT_ENVELOPE_BYTES = 32
 };
 
-/* The command has not run, because the member's last command is above its floor. */
+/*
+ * The command did not run: its `floor` is below the log index of its member's previous command. The node resends it
+ * with a higher floor.
+ */
 #define METALRAFT_CODE_STALE 4
-/* This copy of the command has not run. An earlier one may have: the member's session has given way to another. */
+/* This attempt did not run, but an earlier one may have: the member's session was evicted. */
 #define METALRAFT_CODE_FORGOTTEN 5
 
 /* The length of the entry at which members switch to the next machine. */
 #define METALRAFT_SWITCH_BYTES 48u
 
-/* Current after each `start`, `apply` and `restore`. */
+/* Updated by each `start`, `apply` and `restore`. */
 typedef struct metalraft_machine_status {
   /* Whether commands need an envelope. */
   int is_typed;
-  /* The name that the machine has after its switch; NULL if there is no switch ahead. */
+  /* The machine's name after the pending upgrade; NULL if none is pending. */
   const char *next;
   /* The time of the last command, and the time at which a timer is due; UINT64_MAX if none is. In ms. */
   uint64_t time;
@@ -75,7 +78,10 @@ typedef struct metalraft_machine_extension {
   const metalraft_machine_status *status;
   /* Returns a positive code if this member must not submit the command, which has no envelope yet. */
   int32_t (*admit)(void *context, const uint8_t *command, uint32_t length);
-  /* Tries the migration and undoes it. If that returns 0, `entry` makes the switch, provided that it is appended at `index`. */
+  /*
+   * Dry-runs the migration. On success, returns 0 and fills `entry` with the log entry that activates the upgrade. That
+   * entry is valid only at `index`.
+   */
   int32_t (*rehearse)(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]);
   /* For deployments. NULL in any machine but the firmware's own. */
   const struct mr_versions *versions;
@@ -90,7 +96,7 @@ typedef struct metalraft_machine {
   void *context;
   /* Sets the initial state. Called at every start of the node. */
   int32_t (*start)(void *context);
-  /* Applies a committed command. A command that makes no sense gets a positive code. */
+  /* Applies a committed command. Return a positive code for an invalid command. */
   int32_t (*apply)(void *context, uint64_t index, const uint8_t *command, uint32_t length, metalraft_buffer *result);
   /* Reads the state, and does not change it. */
   int32_t (*query)(void *context, const uint8_t *query, uint32_t length, metalraft_buffer *result);
@@ -103,17 +109,17 @@ typedef struct metalraft_machine {
 
   /* Releases what `start` took. */
   void (*stop)(void *context);
-  /* The meaning of a code, for people. */
+  /* Returns a human-readable description of a code. */
   const char *(*describe)(void *context, int32_t code);
   /* Lets the leader keep a forwarded command out of the log: returns a positive code, and sets a hint for the operator. */
   int32_t (*check)(void *context, const uint8_t *command, uint32_t length, const char **hint);
   /* The number of items in the state, which `status` shows as "keys". */
   uint32_t (*count)(void *context);
-  /* With this, `apply` and `restore` may change the text of `name`. */
+  /* If this is set, `apply` and `restore` may change the string that `name` points to. */
   const metalraft_machine_extension *extension;
 } metalraft_machine;
 
-/* The name of the key-value store, the only machine that members without a hello run (node/hello.c). */
+/* The name of the key-value store. A member that sends no handshake is assumed to run it (node/hello.c). */
 #define METALRAFT_STORE_NAME "kv"
 
 /* The outcome of a command. */
@@ -129,8 +135,10 @@ typedef enum metalraft_outcome {
 /* The key-value store of `metalraft serve`, with room for 4 KiB. A program has one. */
 const metalraft_machine *metalraft_store_machine(void);
 
-/* A file from `metalraft machine build`, whose bytes must stay where they are. A program has one: while a member runs it, this
- * returns that one. */
+/*
+ * Creates a machine from a file that `metalraft machine build` wrote; `bytes` must stay valid. It is a singleton: while
+ * a member is running it, this returns the same instance.
+ */
 const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length);
 
 /* The machine of a program that is built with METALRAFT_MACHINE_SOURCES, for Linux and the emulated board. */

@@ -28,14 +28,14 @@
  *                         to PEEK    the bytes
  *                FAULT    i32 kind of the fault, u32 0, text: in place of a reply
  *
- * Between TAPE BEGIN and END nothing is sent: all that would be goes into a digest instead, which is what a TAPE's reply
- * has in place of the arena's. The driver sends the responses that it knows right after the request that will need
- * them. So inputs can be replayed at the speed of one way, and a difference is found by bisection.
+ * Between TAPE BEGIN and END, output is hashed instead of sent, and the reply to TAPE carries that hash in place of the
+ * arena's digest. The driver sends the responses that it knows right after the request that will need them. So inputs
+ * can be replayed without round trips, and a difference is found by bisection.
  *
  * Names in a HELLO, separated by line feeds: the interpreter; then the exports, in the order of their numbers, with a
  * space between; then the imports, as "module.name", in the order of theirs, with a space between.
  *
- * The flags of a CALL's kind ask for what costs time: CHECK for the broken invariant, DIGEST for the digest.
+ * The flags of a CALL's kind request the expensive fields: CHECK for the broken invariant, DIGEST for the digest.
  */
 #ifndef METALRAFT_REMOTE_H
 #define METALRAFT_REMOTE_H
@@ -93,14 +93,14 @@ typedef struct metalraft_remote_node {
   uint32_t number;
 } metalraft_remote_node;
 
-/* All that remote mode needs: a port has one of it, static. Its fields are remote mode's own. */
+/* The state of remote mode. A port allocates one, statically. Its fields are private. */
 typedef struct metalraft_remote {
   metalraft_core core;
   metalraft_remote_node nodes[METALRAFT_REMOTE_NODES];
   const metalraft_remote_stream *stream;
-  /* Nothing more is read or written, and whatever asks is refused: the driver is gone, or the stream failed. */
+  /* Set when the driver has disconnected or the stream has failed. All further I/O fails. */
   int is_over;
-  /* It did not end as it should have. */
+  /* Set after a stream failure or a protocol error. */
   int is_broken;
   int is_taping;
   metalraft_remote_digest tape;

@@ -1,13 +1,13 @@
 /*
- * Every size that the portable host has, in one place. A port may define any of them before (its CMakeLists.txt does so
- * with compile definitions). Sizes in bytes.
+ * All sizes of the portable host. A port may override any of them (its CMakeLists.txt does so with compile
+ * definitions). Sizes in bytes.
  */
 #ifndef METALRAFT_SIZES_H
 #define METALRAFT_SIZES_H
 
 #include "metalraft_abi.h"
 
-/* The interpreter's stack: the deepest chain of calls in the core took 1.5 KB. The guard zone lies inside. */
+/* The interpreter's stack size, including its guard zone. The core's deepest call chain was measured at 1.5 KB. */
 #ifndef METALRAFT_STACK_BYTES
 #define METALRAFT_STACK_BYTES 4096
 #endif
@@ -29,11 +29,12 @@
 #endif
 
 /*
- * Longest address of a member, a multiple of 8: "host:port", and what other hosts write after a comma. 64 hold two IPv4
- * addresses with their ports as in "255.255.255.255:65535,http=255.255.255.255:65535" (49), or a name of 58 characters with
- * its port. An address takes as many bytes as it has, rounded up to 8, in messages and in snapshots; the arena keeps the full
- * length for each of the plan's nodes: 5 * 64 = 320 bytes. All members of the longest length have to fit a message:
- * 1400 - 88 - 16 - 8 of the message, the entry and the configuration, shared by five members with 8 of their own, leave 249.
+ * Longest address of a member, a multiple of 8: "host:port", and what other hosts write after a comma. 64 bytes hold
+ * two IPv4 addresses with their ports as in "255.255.255.255:65535,http=255.255.255.255:65535" (49), or a name of 58
+ * characters with its port. An address takes as many bytes as it has, rounded up to 8, in messages and in snapshots;
+ * the arena keeps the full length for each of the plan's nodes: 5 * 64 = 320 bytes. A full configuration must fit in
+ * one message. After the headers of the message, the entry, the configuration and each member, that leaves
+ * (1400 - 88 - 16 - 8) / 5 - 8 = 249 bytes for an address.
  */
 #ifndef METALRAFT_BOARD_ADDRESS
 #define METALRAFT_BOARD_ADDRESS 64
@@ -46,7 +47,7 @@
 #define METALRAFT_BOARD_CONFIGURATION \
   (METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS))
 
-/* The result of the core's planBytes for such a plan (assembly/state/arena.ts), in the order in which things lie. */
+/* The result of the core's planBytes for such a plan (assembly/state/arena.ts), in layout order. */
 #define METALRAFT_ALIGN8(bytes) (((bytes) + 7) / 8 * 8)
 #define METALRAFT_BOARD_ARENA \
   (METALRAFT_ALIGN8(METALRAFT_NODE_SIZE) + METALRAFT_ALIGN8(METALRAFT_PLAN_SIZE) + METALRAFT_EVENT_KIND_COUNT * 16 + \
@@ -96,8 +97,8 @@
 #endif
 
 /*
- * Remote mode: one buffer for what comes and one for what goes. They only spare reads and writes: longer bytes pass by
- * them. The longest frame without its bytes is a reply: 16 + 16 + METALRAFT_NODE_SIZE.
+ * Remote mode: the size of the input buffer, and of the output buffer. They only batch small reads and writes; larger
+ * payloads bypass them. The longest frame without its bytes is a reply: 16 + 16 + METALRAFT_NODE_SIZE.
  */
 #ifndef METALRAFT_REMOTE_BUFFER
 #define METALRAFT_REMOTE_BUFFER 8192

@@ -1,7 +1,7 @@
 # How many nodes, at most 9. An odd number: three survive the loss of one, five that of two.
 replicas: 3
 
-# The cluster's name. Empty: the release's.
+# The cluster's name. Empty: the name of the Helm release.
 cluster: ""
 
 image:
@@ -13,7 +13,8 @@ imagePullSecrets: []
 
 # Further flags of `metalraft pod`, such as ["--election-timeout", "2000"].
 extraArgs: []
-# Further environment of the nodes, as in a container: OTEL_EXPORTER_OTLP_HEADERS from a secret, for example.
+# Extra environment variables for the nodes, as in a container spec: OTEL_EXPORTER_OTLP_HEADERS from a Secret, for
+# example.
 env: []
 envFrom: []
 
@@ -22,8 +23,9 @@ storage:
   size: 10Gi
   # Empty: the cluster's default class.
   className: ""
-  # What becomes of a pod's volume: Retain or Delete. With whenScaled: Delete, a pod deletes its claim once it has left the cluster.
-  # A volume that is kept is reused, but not its data: a pod that was scaled away comes back as a new node.
+  # The retention policy for a pod's PersistentVolumeClaim: Retain or Delete. With whenScaled: Delete, a pod deletes its
+  # claim once it has left the cluster.
+  # A retained volume is reused, but its data is not: a pod that a scale-down has removed rejoins as a new node.
   whenScaled: Retain
   whenDeleted: Retain
 
@@ -32,8 +34,8 @@ resources:
   # The store's quota follows from the memory limit: see docs/guide/kubernetes.md.
   limits: { memory: 2Gi }
 
-# A pod stops within seconds. Only one that is scaled away may need this long: it stays until the remaining pods have a majority without it.
-# After half of this time, it reverts the scale-down.
+# Pods normally stop within seconds. A pod that a scale-down removes may need this long: it waits until the remaining
+# pods have a quorum without it. After half of this time, it reverts the scale-down.
 terminationGracePeriodSeconds: 600
 
 # For all pods of the release. OpenShift chooses the ids itself: set runAsUser, runAsGroup and fsGroup to null there.
@@ -45,14 +47,14 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 
-# Pods never share a machine ("hard"), or only if there is no other ("soft").
+# Keeps the pods on different Kubernetes nodes: always ("hard"), or where possible ("soft").
 antiAffinity: soft
 # Pods are spread evenly over zones: always ("hard"), where possible ("soft"), or not ("none").
 zoneSpread: soft
-# Also for the pods of backups, restores and `helm test`.
+# nodeSelector and tolerations also apply to the pods of backups, restores and `helm test`.
 nodeSelector: {}
 tolerations: []
-# Without a labelSelector they are about the release's own pods.
+# A constraint without a labelSelector selects this release's pods.
 topologySpreadConstraints: []
 priorityClassName: ""
 podAnnotations: {}
@@ -68,23 +70,24 @@ service:
   annotations: {}
   loadBalancerSourceRanges: []
 
-# Names a secret with tls.crt, tls.key and ca.crt, one for all nodes: docs/guide/security.md says what the certificate has to name. With an issuer of
-# cert-manager the chart asks for it, and the secret may be left out.
+# `secret` names a Secret with tls.crt, tls.key and ca.crt, which all nodes share. docs/guide/security.md lists the
+# names that the certificate needs. If you set `issuer`, the chart requests the certificate from cert-manager, and
+# `secret` is optional.
 tls:
   secret: ""
   # Such as { kind: Issuer, name: my-authority }.
   issuer: {}
-  # Further names in the issuer's certificate, such as that of a load balancer.
+  # Extra DNS names for the issued certificate, such as a load balancer's.
   dnsNames: []
   # Clients need no certificate. For a cluster whose users log in with passwords.
   anonymousClients: false
 
-# For a cluster that has users: names a secret with the username and the password of one who has the role root. The pods see to their
-# members with it, and backups are made with it.
+# If authentication is enabled: a Secret with the `username` and `password` of a user who has the root role. Membership
+# changes and backups use it.
 auth:
   secret: ""
 
-# Backups, to a volume of yours or to a bucket.
+# Scheduled backups, to an existing PersistentVolumeClaim or an S3 bucket.
 backup:
   # Such as "0 3 * * *". Empty: none.
   schedule: ""
@@ -92,23 +95,23 @@ backup:
   claim: ""
   # Or the bucket, which may be followed by a directory: backups/demo.
   bucket: ""
-  # How many stay. Only the backups that this release made of this cluster count, and are ever deleted.
+  # The number of backups to keep. Only this release's backups of this cluster are counted or deleted.
   keep: 14
   # A Job that takes longer fails, so that the next one can start.
   deadlineSeconds: 3600
-  # Of the containers that make, upload and fetch a backup.
+  # Resources for the containers that create, upload and download backups.
   resources:
     requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 512Mi }
 
-# A new release begins with the state of a backup. Has no effect once there is a cluster.
+# Initializes a new cluster from a backup. Ignored once the cluster exists.
 restore:
   # The claim, or the bucket, that has the file.
   claim: ""
   bucket: ""
   file: ""
 
-# How buckets are reached, in S3 or in any store with its interface.
+# Access to S3, or to an S3-compatible store.
 s3:
   # Names a secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the pod's own identity, as on EKS.
   secret: ""
@@ -117,7 +120,7 @@ s3:
   region: ""
   # Such as https://minio.storage.svc:9000. Empty: Amazon's.
   endpoint: ""
-  # Copies the files.
+  # The image that uploads and downloads backups.
   image: rclone/rclone:1.73.3
 
 networkPolicy:
@@ -132,12 +135,13 @@ monitoring:
   # A ConfigMap that Grafana's sidecar finds by its label.
   dashboard: false
   interval: 15s
-  # On the ServiceMonitor and the PrometheusRule. kube-prometheus-stack selects them by { release: ITS-RELEASE }.
+  # Labels for the ServiceMonitor and the PrometheusRule. For kube-prometheus-stack, set `release` to the name of its
+  # Helm release.
   labels: {}
 
 # Traces, for an OpenTelemetry collector.
 tracing:
   # Such as http://collector:4318. Empty: none.
   otlp: ""
-  # The part of the requests that is traced.
+  # The sampling ratio, from 0 to 1.
   ratio: 1
