@@ -115,6 +115,14 @@ const RECIPES: readonly Row[] = [
     "host/replica/upgrades/rehearsals.ts", "state.until + delay", "state.until + 0 * delay"],
 ];
 
+// biome-ignore format: a table
+const REPLAYS: readonly Row[] = [
+  ["awaits-a-new-commit", "A source's replay ends without a new commit.", "needs no new commit",
+    "host/replica/start/phases.ts", "interpreter.completedIndex < end", "end > 0"],
+  ["overlooks-an-activation", "A replay includes the activations after the last command.", "earlier bundle",
+    "host/replica/start/phases.ts", ", ...activations.map(Number)", ""],
+];
+
 function mutantsOf(rows: readonly Row[], test: string): HostMutant[] {
   return rows.map(([name, rule, title, file, text, instead]) => ({
     name: `replica-copy-${name}`,
@@ -133,5 +141,6 @@ export const COPY_MUTANTS: readonly HostMutant[] = [
   ...mutantsOf(JOINS, "replica/copying/joins"),
   ...mutantsOf(MOVES, "replica/copying/moves"),
   ...mutantsOf(RECIPES, "replica/divergence/recipes"),
+  ...mutantsOf(REPLAYS, "replica/start/replay"),
   ...mutantsOf(RECOVERIES, "recovery/stopped-member"),
 ];

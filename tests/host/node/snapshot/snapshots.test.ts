@@ -196,6 +196,22 @@ describe("taking snapshots", () => {
     await until(() => node.status.snapshotIndex > 0);
   });
 
+  it("fails a renewal if the node stops before it has dropped the older snapshot", async () => {
+    const one = await started(1);
+    const { node, snapshots } = one.member(1);
+    await propose(one, 5, "older");
+    const older = await node.snapshot();
+    await propose(one, 5, "newer");
+    const begin = snapshots.begin.bind(snapshots);
+    snapshots.begin = (position) => {
+      const writer = begin(position);
+      const commit = writer.commit.bind(writer);
+      return Object.assign(writer, { commit: () => commit().finally(() => void node.stop()) });
+    };
+    await expect(node.renewSnapshot()).rejects.toThrow("the node was stopped");
+    expect(await snapshots.open()).toContain(older.index);
+  });
+
   it("the state is that of the call, whatever is applied while the pieces are written", async () => {
     const one = await started(1);
     const before = await propose(one, 30, "before");

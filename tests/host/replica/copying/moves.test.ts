@@ -86,6 +86,18 @@ describe("a new member", () => {
     expect(await cluster.linesOf(4)).toEqual(Array(8).fill("old"));
   });
 
+  it("serves a local query alone, after a restart before its first snapshot and its first command", async () => {
+    const cluster = new Copies(2);
+    await cluster.found(cluster.shop());
+    const join = () => cluster.open(cluster.shop(slow(cluster)), 3, { contact: 1 });
+    await cluster.settle(join());
+    await cluster.linesOf(3);
+    await cluster.crash(1, 2, 3);
+    const { node, queries } = await cluster.settle(join());
+    const local = Promise.resolve(queries["lines"]?.(undefined, { consistency: "local" }));
+    expect([await cluster.settle(local), node.status.snapshotIndex]).toEqual([["first"], 0]);
+  });
+
   it("restarts without previous before its first snapshot, and then takes that", async () => {
     const cluster = new Copies(2);
     const second = { version: 2, migrate() {} };

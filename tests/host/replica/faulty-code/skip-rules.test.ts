@@ -336,21 +336,21 @@ describe("a member that has finished a command which the others skip", () => {
     expect(cluster.fileOf(3).lines).toEqual(["first", "slow"]);
   });
 
-  it("is not taken for a member with a wrong previous during a roll-out", async () => {
+  it.each([3, 2])("is not blamed on the previous of member %i during a roll-out", async (upgraded) => {
     const cluster = new Shop(3);
     const previous = shop(cluster.fileOf, (id) => id !== 3 && never()) as Machine;
     const upgrade = shop(cluster.fileOf, never, { version: 2, previous, migrate() {} }) as Machine;
     const asked = vi.spyOn(Skips.prototype, "has");
     await cluster.startAll(previous);
-    await cluster.restart(upgrade, [], 3);
+    await cluster.restart(upgrade, [], upgraded);
     await cluster.add(3, "slow");
     const [{ seedLow } = { seedLow: 0 }, index = 0] = asked.mock.lastCall ?? [];
     asked.mockRestore();
     await cluster.crash(1, 2);
     for (const id of [1, 2]) await cluster.editRecord(id, { skipped: { [index]: seedLow } });
-    await cluster.restart(previous, [], 1, 2);
-    await cluster.restart(upgrade, [], 3);
+    for (const id of cluster.ids) await cluster.restart(id === upgraded ? upgrade : previous, [], id);
     expect(cluster.told).toMatch(CHOICE);
+    expect(cluster.told).not.toContain("as it was deployed");
     expect(cluster.fileOf(3).lines).toEqual(["slow"]);
   });
 

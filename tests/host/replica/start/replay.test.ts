@@ -1,0 +1,113 @@
+/** A restarted member acts on no state that it is still replaying. */
+
+import { describe, expect, it, vi } from "vitest";
+import { sleep } from "../../../../host/base/runtime.js";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { longTest } from "../../../support/extent.js";
+import { shop } from "../faulty-code/shop.js";
+import { journal, ledgers } from "../machines.js";
+import { Bundled } from "../upgrades/bundled.js";
+import { Deployment } from "../upgrades/deployment.js";
+
+/** Stores whether a line was added by the first member's program, so that member 1 differs from all others. */
+function programOf(id: number): Machine {
+  return defineMachine({
+    name: "notes",
+    initial: (): boolean[] => [],
+    commands: { add: (state: boolean[]) => void state.push(id === 1), pad() {} },
+    queries: { state: (state) => state },
+  }) as Machine;
+}
+
+describe("the source of a resync that restarts before its snapshot", () => {
+  async function orderResync() {
+    const cluster = new Deployment(3);
+    for (const id of cluster.ids) await cluster.start(programOf(id), id);
+    await cluster.until(() => cluster.member(1).isReady);
+    const { node, operations } = cluster.member(1) as unknown as RunningReplica;
+    if (!node.isLeader) await cluster.settle(cluster.member(cluster.member(1).leader).node.transfer(1));
+    await cluster.settle(node.snapshot());
+    await cluster.command(1, "add");
+    await cluster.sleep(1000);
+    vi.spyOn(node, "renewSnapshot").mockRejectedValue(new Error("the disk is busy"));
+    await cluster.settle(operations.resync(1, 5000));
+    return cluster;
+  }
+
+  async function restartSource(cluster: Deployment) {
+    await cluster.crash(1);
+    await cluster.sleep(1000);
+    await cluster.start(programOf(1), 1);
+    await cluster.until(() => [...cluster.running.values()].every(({ isReady }) => isReady));
+  }
+
+  it("saves the state with the disputed command, which no later member can then run", async () => {
+    const cluster = await orderResync();
+    const { applied } = cluster.member(1).node.status;
+    await restartSource(cluster);
+    expect(cluster.member(1).node.status.snapshotIndex).toBeGreaterThanOrEqual(applied);
+    expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
+  });
+
+  longTest("needs no new commit, which the waiting members have no room for", async () => {
+    const cluster = await orderResync();
+    const fill = async () => {
+      for (let count = 0; count < 60; count++) await cluster.command(1, "pad", new Uint8Array(900_000));
+    };
+    await expect(fill()).rejects.toMatchObject({ name: "OutcomeUnknownError" });
+    await restartSource(cluster);
+    expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
+  });
+});
+
+describe("two of three members that replay a finished roll-out", () => {
+  /** Members 1 and 2 have lost the end of their stores, and need 1.5 s for a command before the activation of version 2. */
+  async function replay() {
+    const [cluster, fileOf] = [new Deployment(3), ledgers()];
+    const previous = shop(fileOf, () => sleep(cluster.runtime, 1500)) as Machine;
+    const active = shop(fileOf, undefined, { version: 2, previous, migrate() {} }) as Machine;
+    await cluster.startAll(previous);
+    await cluster.command(1, "add", "first");
+    const kept = structuredClone(fileOf(1));
+    await cluster.command(1, "add", "slow");
+    await cluster.sleep(1000);
+    await cluster.crash(...cluster.ids);
+    await cluster.startAll(active);
+    await cluster.until(() => cluster.versions.every((version) => version === 2));
+    await cluster.crash(...cluster.ids);
+    cluster.notices.length = 0;
+    for (const id of [1, 2]) Object.assign(fileOf(id), kept);
+    await cluster.settle(Promise.all([1, 2].map((id) => cluster.open(active, id))));
+    await cluster.until(() => cluster.versions.every((version) => version === 1));
+    return { cluster, previous };
+  }
+
+  it("do not report it as waiting", async () => {
+    const { cluster } = await replay();
+    await cluster.until(() => cluster.member(1).isReady && cluster.member(2).isReady);
+    expect(cluster.told).not.toContain("the activation of version 2 waits");
+  });
+
+  it("admit no member with the earlier version", async () => {
+    const { cluster, previous } = await replay();
+    await expect(cluster.start(previous, 4, { contact: 1 })).rejects.toThrow("the cluster runs version 2");
+    expect(cluster.member(1).members).toHaveLength(3);
+  });
+});
+
+it("a leader admits no earlier bundle while it replays an activation that follows its last command", async () => {
+  const cluster = new Bundled(3);
+  const bundled = (bundle: string) => ({ ...journal, bundle }) as Machine;
+  await cluster.startAll(bundled("a"));
+  await cluster.crash(...cluster.ids);
+  await cluster.startAll(bundled("b"));
+  await cluster.until(() => cluster.told.includes("has activated bundle b"));
+  await cluster.sleep(100);
+  await cluster.crash(...cluster.ids);
+  const load = (digest: string) => sleep(cluster.runtime, digest === "b" ? 1500 : 0).then(() => bundled(digest));
+  const bundles = { digests: ["a", "b", "c"], load, remove() {} };
+  await cluster.settle(Promise.all([1, 2].map((id) => cluster.open(bundled("c"), id, { bundles }))));
+  await expect(cluster.start(bundled("a"), 4, { contact: 1 })).rejects.toThrow("the cluster runs bundle b");
+  expect(cluster.member(1).members).toHaveLength(3);
+});
