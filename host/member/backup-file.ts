@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import { SQLITE_MAGIC } from "../machine/sqlite/header.js";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
@@ -19,7 +20,7 @@ import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { FileWriter } from "../storage/snapshot/writer.js";
 import type { EntryPosition } from "../traits/machine.js";
 import { DamageError, StorageError } from "../traits/storage.js";
-import { type BackupOwner, decodeLabel, SQLITE_MAGIC } from "./backup-label.js";
+import { type BackupOwner, decodeLabel } from "./backup-label.js";
 
 const IMPORT_HINT =
   "To import it into a new cluster of replicas, copy it to machine/state.db in one member's empty data directory, " +

@@ -13,8 +13,6 @@ import { StorageError } from "../traits/storage.js";
 
 const MAGIC = 0x4b42524d;
 const FORMAT = 1;
-/** The first bytes of a SQLite database. */
-export const SQLITE_MAGIC = "SQLite format 3\0";
 
 export interface BackupOwner {
   /** The machine's full name. */

@@ -5,6 +5,7 @@
 
 import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
+import { closeNow, exposeScriptErrors } from "./bun.js";
 import { refuseClosedCall } from "./closed-calls.js";
 import { type Executable, INDEX_TABLE, type SqliteDatabase, type Statement } from "./driver.js";
 import { otherWriterError } from "./failures.js";
@@ -65,6 +66,7 @@ export class Connection<Database extends SqliteDatabase> {
   readonly #notices = new Map<StoreNotice["kind"], StoreNotice>();
 
   constructor(readonly db: Database) {
+    exposeScriptErrors(db);
     const prepare: (sql: string, ...rest: unknown[]) => Statement = db.prepare.bind(db);
     const exec: (sql: string, ...rest: unknown[]) => unknown = db.exec.bind(db);
     this.raw = { exec, prepare };
@@ -221,9 +223,11 @@ export class Connection<Database extends SqliteDatabase> {
 
   close(): void {
     this.closeIterators();
+    // A statement of `node:sqlite` holds its connection from native code, so the garbage collector frees no such cycle.
+    this.#prepared.clear();
     this.#cache = undefined;
     try {
-      this.db.close();
+      closeNow(this.db);
     } finally {
       // Not earlier, because the application may have wrapped `close` with a last statement.
       this.#isClosed = true;

@@ -57,14 +57,15 @@ export class DatabaseFile<Database extends SqliteDatabase> {
         writer = new Connection(connect(path));
       }
       if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db);
+      if (!existsSync(path))
+        throw new Error("the function of sqliteStore has opened another database: write (file) => new Database(file)");
+      // Before the second connection opens: each connection that finds an encrypted file empty picks its own salt.
+      if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
       // The writer is opened last, for a program that keeps its latest connection in a variable.
       if (selectValue(writer.db, "PRAGMA locking_mode") !== "exclusive")
         [reader, writer] = [writer, writer.openSibling(() => connect(path))];
       reader?.setReadOnly(true);
       writer.db.exec(SETUP);
-      if (!existsSync(path))
-        throw new Error("the function of sqliteStore has opened another database: write (file) => new Database(file)");
-      if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
       vacuumIfDue(writer.raw, path, notice);
       return new DatabaseFile(path, writer, reader, await open(path, "r"), notice);
     } catch (error) {

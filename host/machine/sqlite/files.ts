@@ -8,6 +8,7 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { syncHandle } from "../../storage/fs/sync-handle.js";
 import { IN_USE, isWindows } from "../../storage/fs/windows.js";
 import type { DurableEnvironment } from "../durable.js";
+import { databaseBytes, SqliteHeader } from "./header.js";
 
 const fileSystem = new NodeFileSystem();
 
@@ -38,6 +39,19 @@ export async function installNew(path: string): Promise<void> {
   if (existsSync(`${path}-wal`)) await removeDatabase(path);
   fileSystem.rename(`${path}.new`, path);
   await fileSystem.syncFolder(dirname(path));
+}
+
+/** Whether a file exists, has SQLite's header, and is as long as that header says. */
+export async function isWholeDatabase(path: string): Promise<boolean> {
+  if (!existsSync(path)) return false;
+  const file = await open(path, "r");
+  try {
+    const { buffer, bytesRead } = await file.read(new Uint8Array(SqliteHeader.size), 0, SqliteHeader.size, 0);
+    const needed = databaseBytes(buffer.subarray(0, bytesRead));
+    return needed > 0 && (await file.stat()).size >= needed;
+  } finally {
+    await file.close();
+  }
 }
 
 export function unusedName(first: string): string {

@@ -5,6 +5,7 @@
  *   header of 32 bytes | frame | frame ...        frame: u32 page number (big-endian, from 1), 20 more bytes, the page
  */
 
+import { readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { type Queryable, selectNumber } from "./driver.js";
 
@@ -36,7 +37,8 @@ export async function* readImage(file: FileHandle, walPath: string, image: Image
     const moved = wal && (await locatePages(wal, image));
     for (let start = 0; start < bytes; start += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - start));
-      await fill(file, piece, start);
+      // Deno's asynchronous read closes a duplicate of the descriptor, which releases SQLite's locks on the database.
+      await fill(file, piece, start, "Deno" in globalThis);
       for (let at = 0; wal !== undefined && at < piece.length; at += pageBytes) {
         const offset = moved?.get(start + at);
         if (offset !== undefined) await fill(wal, piece.subarray(at, at + pageBytes), offset);
@@ -61,8 +63,9 @@ async function locatePages(wal: FileHandle, { frames, pageBytes }: Image): Promi
 }
 
 /** Reads until `into` is full or the file ends. */
-async function fill(file: FileHandle, into: Uint8Array, position: number): Promise<void> {
+async function fill(file: FileHandle, into: Uint8Array, position: number, isSync = false): Promise<void> {
   for (let at = 0, bytesRead = 1; at < into.length && bytesRead > 0; at += bytesRead) {
-    ({ bytesRead } = await file.read(into, at, into.length - at, position + at));
+    if (isSync) bytesRead = readSync(file.fd, into, at, into.length - at, position + at);
+    else ({ bytesRead } = await file.read(into, at, into.length - at, position + at));
   }
 }

@@ -2,7 +2,6 @@
  * The store of a durable machine in one SQLite file. It works with any driver that has `exec`, `prepare` and `close`.
  *
  *   state.db            the database
- *   state.db.probe/     a brief copy of the database, if a restored one seems to have another key
  *   state.db.new        a snapshot that is being restored, or a copy that is being migrated
  *   state.db.rebuild    marks a database that was found malformed while it ran
  *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a
@@ -12,18 +11,26 @@
  */
 
 import { existsSync } from "node:fs";
-import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
-import { isMalformed, sqliteFailureOf } from "../store-errors.js";
-import { Connection } from "./connection.js";
+import { isMalformed } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
 import { isFatal } from "./failures.js";
-import { installNew, removeDatabase, replacing, setAside, unusedName, withDirectory, writeDurably } from "./files.js";
+import {
+  installNew,
+  isWholeDatabase,
+  removeDatabase,
+  replacing,
+  setAside,
+  unusedName,
+  withDirectory,
+  writeDurably,
+} from "./files.js";
 import { runStepwise, STEPWISE } from "./schema/stepwise.js";
 import { Target } from "./schema/target.js";
 
@@ -64,7 +71,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
     const file =
       environment.isTransient === true
         ? DatabaseFile.inMemory(path, connect)
-        : await DatabaseFile.open(path, connect, isChecked, environment.notice);
+        : await DatabaseFile.open(path, connect, isChecked, (notice) => environment.notice?.(notice));
     if (storedIndexOf(file.writer.raw) === UNFINISHED) {
       await file.close();
       await replacing(path, () => removeDatabase(path));
@@ -75,7 +82,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
     return file.writer.db;
   };
   const store: SqliteStore<Database> & { [ISOLATION]: Isolation<Database> } = {
-    async open(environment) {
+    // It takes a copy of the environment, because `close` changes it.
+    async open({ ...environment }) {
       const path = join(environment.directory ?? (await mkdtemp(join(tmpdir(), "metalraft-sqlite-"))), FILE);
       await removeDatabase(`${path}.new`);
       try {
@@ -98,6 +106,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       if (!STEPWISE.has(kind)) return file.transactions.run(index, apply);
       const open = (path: string) => openFile(path, environment, false).then(fileOf);
       const target = new Target(file, open, owners.get(db) as StoreOwner<Database>);
+      owners.delete(db);
       return runStepwise(target, { index, apply }, kind, environment.notice);
     },
     snapshot: (db, resume) => fileOf(db).snapshot(resume),
@@ -109,8 +118,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       await writeDurably(`${path}.new`, snapshot);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
-      // Only now, because the old connection may have held locks that `connect` needs.
-      await expectDatabase(path, connect);
+      // Only now, because closing any descriptor of an open database releases SQLite's locks.
+      await expectDatabase(path);
       await replacing(path, async () => {
         if (keptAside.has(db))
           await setAside(
@@ -128,6 +137,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
     async close(db) {
       const { environment, file } = opened.get(db) as Opened;
       await file.close();
+      // A statement that the application has cached keeps a connection of `node:sqlite` in memory, but not the replica.
+      Object.assign(environment, { notice: undefined });
       if (environment.directory === undefined) await rm(dirname(file.path), { recursive: true, force: true });
     },
 
@@ -151,42 +162,12 @@ export function sqliteStore<Database extends SqliteDatabase>(
   return store;
 }
 
-/** Throws if the file that will replace `path` is no machine's database. It may be encrypted, so the driver decides. */
-async function expectDatabase(path: string, connect: (file: string) => SqliteDatabase): Promise<void> {
-  let db: SqliteDatabase | undefined;
-  try {
-    db = connect(`${path}.new`);
-    readAndClose(db);
-  } catch (cause) {
-    // `connect` may need the file's usual name, for example to find a key. That says nothing about the file.
-    if (db === undefined && !isMalformed(cause)) return;
-    if (sqliteFailureOf(cause) === "NOTADB" && (await isKeyedByName(path, connect))) return;
-    const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
-    throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}), so ${FILE} is unchanged. ${hint}`);
-  } finally {
-    for (const suffix of ["-wal", "-shm"]) await rm(`${path}.new${suffix}`, { force: true });
-  }
-}
-
-/** Whether the present database is unreadable under another name too, as it is if `connect` then takes another key. */
-async function isKeyedByName(path: string, connect: (file: string) => SqliteDatabase): Promise<boolean> {
-  try {
-    await withDirectory(`${path}.probe`, async (directory) => {
-      const copy = join(directory, `${FILE}.new`);
-      await copyFile(path, copy);
-      readAndClose(connect(copy));
-    });
-    return false;
-  } catch (error) {
-    return sqliteFailureOf(error) === "NOTADB";
-  }
-}
-
-function readAndClose(db: SqliteDatabase): void {
-  const connection = new Connection(db);
-  try {
-    storedIndexOf(connection.raw);
-  } finally {
-    connection.close();
-  }
+/**
+ * Throws if the file that will replace `path` is cut short, or is no database. An encrypted store is not checked: its
+ * present file fails the same test. The driver must not open the new file, because Bun's `close` may leave it open.
+ */
+async function expectDatabase(path: string): Promise<void> {
+  if ((await isWholeDatabase(`${path}.new`)) || !(await isWholeDatabase(path))) return;
+  const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
+  throw new Error(`the snapshot is not a whole database, so ${FILE} is unchanged. ${hint}`);
 }

@@ -65,6 +65,7 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
   readonly #file: OwnerNote | undefined;
   #facts: Facts;
   #durableFacts: Facts;
+  #isStaged = false;
   #writing: Promise<void> = Promise.resolve();
 
   /** `file` is undefined for a member in memory. */
@@ -97,14 +98,16 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
     return this;
   }
 
-  /** Changes facts without a write. They become durable with the next {@link update}. */
+  /** Changes facts without a write. They become durable with the next {@link update} or {@link durable}. */
   stage(change: Partial<Facts>): void {
+    this.#isStaged = true;
     this.#facts = { ...this.#facts, ...change };
   }
 
   /** Changes facts at once. Resolves when they are durable. */
   update(change: Partial<Facts>): Promise<void> {
     this.stage(change);
+    this.#isStaged = false;
     const write = async () => {
       const facts = this.#facts;
       await this.#file?.write(format(facts));
@@ -116,7 +119,7 @@ export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
 
   /** Resolves when all changes so far are durable. A write that has failed is tried again. */
   durable(): Promise<void> {
-    return this.#writing.catch(() => this.update({}));
+    return this.#isStaged ? this.update({}) : this.#writing.catch(() => this.update({}));
   }
 
   /** Resolves when no write is in progress. */

@@ -24,7 +24,7 @@ export interface Facts extends MemberFacts {
   /** The machine's name; empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
   readonly id: NodeId;
-  /** Whether the machine that has created the directory was durable. Releases up to 1.3.0 do not note it. */
+  /** Whether the directory belongs to a durable machine. Releases up to 1.3.0 do not note it. */
   readonly isDurable?: boolean | undefined;
   /** The cluster's identity, in decimal; "0" until it is known. */
   readonly identity: string;

@@ -12,12 +12,11 @@ import { FieldReader } from "../../base/bytes.js";
 import { decodeData } from "../../machine/codec.js";
 import type { Machine } from "../../machine/machine.js";
 import { hasPlainStore } from "../../machine/plain.js";
-import { decodeLabel, incompleteBackup, SQLITE_MAGIC } from "../../member/backup-label.js";
+import { databaseBytes, SqliteHeader } from "../../machine/sqlite/header.js";
+import { decodeLabel, incompleteBackup } from "../../member/backup-label.js";
 import { splitImage } from "../../storage/snapshot/image.js";
 import type { BackupContents } from "../parts.js";
 
-/** The offsets of the big-endian fields in the header of a SQLite database. */
-const SqliteHeader = { pageBytes: 16, pages: 28, size: 100 } as const;
 /** The CBOR major types of an array, a map and a tag. */
 const CONTAINER_TYPES = [4, 5, 6];
 /** The first byte of a CBOR array of two items. */
@@ -46,7 +45,9 @@ export function holdsPlainState(snapshot: BackupContents): boolean {
   const image = splitImage(snapshot.pieces().next().value ?? new Uint8Array(0));
   if (image === undefined) throw incompleteBackup(snapshot.name);
   const cursor = cursorAtState(snapshot, image.configuration.length);
-  const [pair, id] = cursor.read(Math.min(cursor.left, 6)).subarray(4);
+  // An encrypted database begins with a random salt, so two bytes alone would match once in 65,536 times.
+  if (cursor.left < 6 || cursor.u32() > cursor.left) return false;
+  const [pair, id] = cursor.read(2);
   return pair === CBOR_PAIR && id === 0;
 }
 
@@ -66,15 +67,6 @@ function skipPlainState(cursor: Cursor): void {
   if (rest < 0 || pair !== CBOR_PAIR || id !== 0 || !CONTAINER_TYPES.includes(container >> 5)) return;
   cursor.skip(rest);
   while (cursor.left > 0) cursor.skip(cursor.u32());
-}
-
-/** The minimum length of a SQLite database that begins with these bytes; 0 if they begin something else. */
-function databaseBytes(start: Uint8Array): number {
-  if (!SQLITE_MAGIC.startsWith(String.fromCharCode(...start.subarray(0, SQLITE_MAGIC.length)))) return 0;
-  if (start.length < SqliteHeader.size) return SqliteHeader.size;
-  const header = new DataView(start.buffer, start.byteOffset);
-  const pageBytes = header.getUint16(SqliteHeader.pageBytes);
-  return (pageBytes === 1 ? 65_536 : pageBytes) * header.getUint32(SqliteHeader.pages);
 }
 
 /** A position in a backup's contents. Moving it verifies the checksums, and throws beyond the end. */

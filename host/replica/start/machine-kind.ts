@@ -3,7 +3,7 @@
  * its own commands, and then write snapshots that the owner cannot load. The first of these that exists shows the kind:
  *
  *   the newest intact snapshot   has a plain state, or a store's
- *   the record                   notes the kind, unless a release up to 1.3.0 has created the directory
+ *   the record                   notes the kind, except in a directory of a release up to 1.3.0 without a snapshot
  *   machine/state.db             is SQLite's. Any other file in machine/ may be the application's own
  */
 
@@ -21,7 +21,8 @@ import { holdsPlainState } from "../operations/backup-check.js";
 const fileSystem = new NodeFileSystem();
 
 /**
- * Checks that a locked directory belongs to this kind of machine, and notes the kind for a new one. It writes nothing.
+ * Checks that a locked directory belongs to this kind of machine. It stages the kind in the record if the directory is
+ * new or a snapshot has shown the kind, but writes nothing.
  * @throws {StorageError}
  */
 export function claimForKind(directory: string, machine: Machine, record: ReplicaRecord): void {
@@ -36,7 +37,7 @@ export function claimForKind(directory: string, machine: Machine, record: Replic
   const saved = mayLookPlain ? undefined : isSnapshotDurable(directory, names);
   const found = saved ?? noted ?? (isDurable || files.includes("state.db"));
   if (found !== isDurable) throw new StorageError(describeMismatch(directory, machine, saved ?? noted), directory);
-  if (!record.hasRun) record.stage({ isDurable });
+  if (!record.hasRun || (saved !== undefined && !record.isDamaged)) record.stage({ isDurable });
 }
 
 /** Whether the newest intact snapshot is that of a durable machine; undefined if there is none. */

@@ -11,12 +11,17 @@ export const TOOLS_DIRECTORY = join(ROOT, "build/node-tools");
 export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
+const BUN = `npm:@oven/bun-${process.platform}-${process.arch === "arm64" ? "aarch64" : process.arch}`;
 
 /** Whether this Node's `node:sqlite` is usable. Before 22.16, it cannot tell whether a transaction is open. */
 export const HAS_NODE_SQLITE = process.versions.node.localeCompare("22.16", "en", { numeric: true }) > 0;
 
-/** The newest Node, and a release of better-sqlite3 that comes compiled but does not run on Node 20. */
-const NEWEST = { "better-sqlite3": "13.2.0", "node-26": `${NODE}@26.15.1` };
+/** The newest Node, and releases of better-sqlite3 and its encrypting fork that come compiled but need Node 22. */
+const NEWEST = {
+  "better-sqlite3": "13.2.0",
+  "better-sqlite3-multiple-ciphers": "13.0.3",
+  "node-26": `${NODE}@26.15.1`,
+};
 
 const PACKAGES = {
   "@fastify/cookie": "11.1.6",
@@ -29,6 +34,7 @@ const PACKAGES = {
   arktype: "3.0.7",
   "better-sqlite3": Number.parseInt(process.versions.node, 10) < 26 ? "12.6.2" : NEWEST["better-sqlite3"],
   bun: "1.5.0",
+  "bun-1.3": `${BUN}@1.3.11`,
   deno: "2.9.6",
   "drizzle-orm": "0.45.4",
   express: "5.3.0",
@@ -88,6 +94,7 @@ export const RUNTIMES = {
   "Node 24": join(MODULES, "node-24/bin/node"),
   "Node 26": join(NEWEST_DIRECTORY, "node_modules/node-26/bin/node"),
   Bun: join(MODULES, ".bin/bun"),
+  "Bun 1.3": join(MODULES, "bun-1.3/bin/bun"),
   Deno: join(MODULES, ".bin/deno"),
   workerd: join(MODULES, ".bin/workerd"),
 };

@@ -1,7 +1,7 @@
 /** A data directory belongs to a machine in memory, or to a durable one. */
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { defineDurableMachine, type Machine, sqliteStore, startReplica } from "../../../../host/index.js";
@@ -37,6 +37,8 @@ const MACHINES = {
 };
 
 const start = (machine: Machine, data: string) => startReplica(machine as typeof journal, { data });
+const recordIn = (data: string) =>
+  new ReplicaRecord(new OwnerFile(data, new NodeFileSystem(), RECORD_FILE), "journal", 1);
 
 /** The directory of a killed member that has run one command. An earlier release's record does not note the kind. */
 async function directoryOf(machine: Machine, { hasSnapshot = false, isEarlier = false }): Promise<string> {
@@ -46,8 +48,7 @@ async function directoryOf(machine: Machine, { hasSnapshot = false, isEarlier = 
   if (hasSnapshot) await replica.node.snapshot();
   cpSync(running, data, { recursive: true, filter: (path) => !/lock\.[^/\\]*$|\.new$/.test(path) });
   await replica.stop();
-  const record = new ReplicaRecord(new OwnerFile(data, new NodeFileSystem(), RECORD_FILE), "journal", 1);
-  if (isEarlier) await record.update({ isDurable: undefined });
+  if (isEarlier) await recordIn(data).update({ isDurable: undefined });
   return data;
 }
 
@@ -124,6 +125,26 @@ it("another store may write snapshots that look like a plain state", async () =>
   expect(await linesIn(machine as Machine, data)).toEqual(["a"]);
 });
 
+it("a snapshot is not taken for a plain state because of two bytes, which an encrypted database may have", async () => {
+  const definition = Reflect.get(durableJournal(ledgers()), DEFINITION);
+  const salt = Uint8Array.of(1, 2, 3, 4, 0x82, 0, 0x80, 8, 9, 10, 11, 12, 13, 14, 15, 16);
+  const machine = defineDurableMachine({ ...definition, snapshot: () => [salt] });
+  const data = await directoryOf(machine as Machine, { hasSnapshot: true, isEarlier: true });
+  await expect(start(journal as Machine, data)).rejects.toThrow("holds the data of a durable machine");
+});
+
+it.for(["memory", "SQLite"] as const)(
+  "a snapshot of a machine in %s lets the record note the kind",
+  async (kind, t) => {
+    if (kind === "SQLite") t.skip(...WITHOUT_SQLITE);
+    const machine = MACHINES[kind]();
+    const data = await directoryOf(machine, { hasSnapshot: true, isEarlier: true });
+    const replica = await start(machine, data);
+    onTestFinished(() => replica.stop());
+    await expect.poll(() => recordIn(data).facts.isDurable, { timeout: 60_000 }).toBe(kind === "SQLite");
+  },
+);
+
 it.for(["no database", "nothing", "half a database"])(
   "SQLite keeps its file if a snapshot has %s",
   async (kind, { skip }) => {
@@ -159,26 +180,15 @@ it("SQLite restores a snapshot although `connect` locks another file", async ({ 
   expect(await linesIn(machine, data)).toEqual(["a"]);
 });
 
-it("SQLite restores a snapshot although `connect` needs the file's usual name", async ({ skip }) => {
+it("SQLite restores a snapshot without giving its file to the driver", async ({ skip }) => {
   skip(...WITHOUT_SQLITE);
   const data = await directoryOf(inSqlite as Machine, { hasSnapshot: true });
   rmSync(join(data, "machine"), { recursive: true });
-  addToStore(data, "state.db.key");
+  const opened = new Set<string>();
   const connect = (file: string) => {
-    if (file.startsWith(data)) readFileSync(`${file}.key`);
+    opened.add(basename(file));
     return openDatabase(file);
   };
   expect(await linesIn(sqliteJournal(connect) as Machine, data)).toEqual(["a"]);
-});
-
-it("SQLite restores a snapshot although `connect` chooses a wrong key for any other name", async ({ skip }) => {
-  skip(...WITHOUT_SQLITE);
-  const data = await directoryOf(inSqlite as Machine, { hasSnapshot: true });
-  rmSync(join(data, "machine"), { recursive: true });
-  // With a wrong key, an encrypted file looks like this one.
-  const noise = join(temporaryDirectory(), "noise");
-  writeFileSync(noise, "x".repeat(4096));
-  const connect = (file: string) => openDatabase(file.endsWith(".new") ? noise : file);
-  expect(await linesIn(sqliteJournal(connect) as Machine, data)).toEqual(["a"]);
-  expect(readdirSync(join(data, "machine"))).not.toContain("state.db.probe");
+  expect([...opened]).toEqual(["state.db"]);
 });

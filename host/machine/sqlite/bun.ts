@@ -1,0 +1,46 @@
+/** Works around the ways in which `bun:sqlite` differs from the other drivers. */
+
+import type { SqliteDatabase } from "./driver.js";
+import { outline, splitScript } from "./sql-text.js";
+
+type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
+
+function isBunBefore(release: string): boolean | undefined {
+  const version = process.versions["bun"];
+  return version === undefined ? undefined : version.localeCompare(release, "en", { numeric: true }) < 0;
+}
+
+/**
+ * Makes a script fail at its first error. Before Bun 1.5, `exec` and `run` ignore the error of a statement if any text
+ * follows its semicolon, so each statement runs by itself.
+ */
+export function exposeScriptErrors(db: SqliteDatabase): void {
+  if (!isBunBefore("1.5")) return;
+  for (const method of ["exec", "run"]) {
+    const execute: Execute | undefined = Reflect.get(db, method)?.bind(db);
+    if (execute === undefined) continue;
+    const inParts: Execute = (sql, ...parameters) => {
+      const [first = sql, ...others] = typeof sql === "string" ? splitScript(sql).filter(outline) : [];
+      // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
+      return others.reduce(
+        (before, part) => {
+          const result = execute(part);
+          return result?.changes === undefined
+            ? result
+            : { ...result, changes: result.changes + (before?.changes ?? 0) };
+        },
+        execute(first, ...parameters),
+      );
+    };
+    Reflect.set(db, method, inParts);
+  }
+}
+
+/**
+ * Closes a connection at once. Without `true`, Bun keeps it open while one of its statements lives, and later
+ * connections inherit its stale locks and its deleted "-shm" file. Before Bun 1.4, `true` only makes `close` throw.
+ */
+export function closeNow(db: { close(isImmediate?: boolean): unknown }): void {
+  if (isBunBefore("1.4") === false) db.close(true);
+  else db.close();
+}

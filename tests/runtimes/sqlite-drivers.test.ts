@@ -1,0 +1,111 @@
+/** `sqliteStore` with the drivers of Bun and Deno, and with encryption. */
+
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { NEWEST_DIRECTORY, RUNTIMES } from "../../host/tools/testing/runtimes.mjs";
+import { Project } from "../host/machine/bundle/project.js";
+import { exhaustiveTest } from "../support/extent.js";
+import { makeProject, ROOT } from "../support/processes/example.js";
+import { projectWithPrograms, run } from "./programs.js";
+
+const NODE = RUNTIMES["Node 24"];
+const IMPORTS = `import { defineDurableMachine, sqliteStore, startReplica } from "metalraft/replica";`;
+/** Node builds the bundles, so the driver is chosen when the program runs. */
+const DRIVER = `const { DatabaseSync, Database = DatabaseSync } =
+  process.getBuiltinModule(process.versions.bun ? "bun:sqlite" : "node:sqlite");`;
+/** The two cascades cannot share a transaction, so they run on a copy. */
+const MIGRATIONS = [
+  `CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE notes (owner REFERENCES users ON DELETE CASCADE);
+   INSERT INTO users VALUES (1), (2), (3); INSERT INTO notes VALUES (2), (3)`,
+  "DELETE FROM users WHERE id = 2",
+  "DELETE FROM users WHERE id = 3",
+];
+const releaseOf = (release: number) => `${IMPORTS} ${DRIVER}
+  function open(file) {
+    globalThis.hasOpenedCopy ||= file.endsWith(".new");
+    const db = new Database(file);
+    db.exec("PRAGMA foreign_keys = ON");
+    return db;
+  }
+  export default defineDurableMachine({ name: "notes", ...sqliteStore(open), strict: true,
+    migrations: ${JSON.stringify(MIGRATIONS.slice(0, release === 3 ? 3 : 1))},
+    commands: { add: (db) => void db.prepare("INSERT INTO notes VALUES (1)").run() },
+    queries: { release: () => ${release} } });`;
+/** A program that gets the exclusive lock takes itself for the last user, and may delete the member's "-wal" file. */
+const REPORT = `${DRIVER}
+  function count(mode) {
+    const db = new Database("data/machine/state.db");
+    db.exec("PRAGMA locking_mode = " + mode);
+    return db.prepare("SELECT count(*) AS n FROM notes WHERE owner = 1").get().n;
+  }
+  let lock = "not locked";
+  try { count("EXCLUSIVE"); } catch (error) { lock = error.message; }
+  console.log(lock === "not locked" ? lock : count("NORMAL") + " rows, " + lock);`;
+
+exhaustiveTest.each([
+  ["Node 24", []],
+  ["Bun", ["--no-install"]],
+  ["Deno", ["run", "--allow-all", "--no-lock", "--node-modules-dir=manual"]],
+] as const)("%s: the member keeps its lock, and another process sees every row", async (name, flags) => {
+  const { directory } = new Project(projectWithPrograms()).write({
+    "release-1.mjs": releaseOf(1),
+    "release-2.mjs": releaseOf(2),
+    "release-3.mjs": releaseOf(3),
+    "report.mjs": REPORT,
+  });
+  for (const out of ["release-1", "release-2", "release-3"])
+    await run(directory, NODE, [join(ROOT, "dist/host/cli/main.js"), "bundle", `${out}.mjs`, "--out", out]);
+  const seen = JSON.parse(await run(directory, RUNTIMES[name], [...flags, "sqlite-readers.mjs", ...flags]));
+  const steps = ["start", "deployment", "migration on a copy", "snapshot taken", "snapshot installed"];
+  const expected = (rows: number) => `${rows} rows, database is locked; state.db state.db-shm state.db-wal`;
+  expect(seen).toEqual(Object.fromEntries(steps.map((step, at) => [step, expected(at + 1)])));
+});
+
+it.each(["Bun 1.3", "Bun"] as const)("%s: a script fails at its first error, and a correct one runs", async (name) => {
+  const source = `${IMPORTS} ${DRIVER}
+    const first = "CREATE TABLE users (mail); INSERT INTO users VALUES ('ada'), ('ada');";
+    const rebuild = "CREATE TABLE next (mail UNIQUE); INSERT INTO next SELECT * FROM users; DROP TABLE users";
+    const commands = { script: (db, method) => void db[method](rebuild) };
+    const queries = { count: (db) => db.query("SELECT count(*) AS n FROM users").get().n };
+    const store = { name: "users", ...sqliteStore((file) => new Database(file)), atomic: true, commands, queries };
+    const start = (...migrations) => startReplica(defineDurableMachine({ ...store, migrations }), { data: "data" });
+    const print = (error) => console.log(/UNIQUE constraint/.exec(error.message)?.[0] ?? error);
+    const replica = await start(first);
+    for (const method of ["exec", "run"]) await replica.commands.script(method).catch(print);
+    console.log(await replica.queries.count());
+    await replica.stop();
+    await start(first, rebuild).then((next) => next.stop(), print);
+    console.log(queries.count(new Database("data/machine/state.db")));`;
+  const { directory } = new Project().write({ "main.mjs": source });
+  const failure = "UNIQUE constraint";
+  expect((await run(directory, RUNTIMES[name], ["main.mjs"])).split("\n")).toEqual([
+    failure,
+    failure,
+    "2",
+    failure,
+    "2",
+  ]);
+});
+
+it("a new database with a passphrase takes a snapshot, and installs it", async () => {
+  const driver = "better-sqlite3-multiple-ciphers";
+  const source = `${IMPORTS}
+    import { rmSync } from "node:fs";
+    import Database from "${driver}";
+    function open(file) {
+      const db = new Database(file);
+      db.pragma("key = 'passphrase'");
+      return db;
+    }
+    const machine = defineDurableMachine({ name: "secrets", ...sqliteStore(open), migrations: ["CREATE TABLE t (a)"],
+      commands: { add: (db) => db.prepare("INSERT INTO t VALUES (1)").run().lastInsertRowid } });
+    for (let round = 0; round < 2; round++) {
+      const replica = await startReplica(machine, { data: "data" });
+      console.log(await replica.commands.add());
+      await replica.node.snapshot();
+      await replica.stop();
+      rmSync("data/machine", { recursive: true });
+    }`;
+  const project = new Project(makeProject({ [driver]: join(NEWEST_DIRECTORY, "node_modules", driver) }));
+  expect(await run(project.write({ "main.mjs": source }).directory, NODE, ["main.mjs"])).toBe("1\n2");
+});
