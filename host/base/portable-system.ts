@@ -9,6 +9,10 @@ export const allowManyListeners: typeof system.allowManyListeners = () => undefi
 
 export const mainGlobals: typeof system.mainGlobals = () => globalThis;
 
+export const SHARED_CONTEXT: system.AsyncContext = { runInAsyncScope: (code) => code() };
+
+export const captureContext: typeof system.captureContext = () => SHARED_CONTEXT;
+
 export const byteLength: typeof system.byteLength = (data) =>
   typeof data === "string" ? new TextEncoder().encode(data).length : data.length;
 

@@ -1,5 +1,6 @@
 /** The functions of Node that the portable parts of the library use. package.json has bundles for browsers take portable-system.ts in place of this file. */
 
+import { AsyncResource } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { totalmem } from "node:os";
@@ -28,6 +29,21 @@ export function allowManyListeners(signal: AbortSignal): void {
 export function mainGlobals(): typeof globalThis {
   return runInThisContext("globalThis");
 }
+
+/** The values that all instances of `AsyncLocalStorage` had at one point of the program. */
+export interface AsyncContext {
+  runInAsyncScope<Result>(code: () => Result): Result;
+}
+
+export function captureContext(): AsyncContext {
+  return new AsyncResource("metalraft");
+}
+
+/**
+ * The context for work that calls share, so that it sees nothing of the request that happens to trigger it. Node has no
+ * way to create an empty context. The earliest one that the library can capture is that of its import.
+ */
+export const SHARED_CONTEXT = captureContext();
 
 /** The length of bytes, or of a text in UTF-8. */
 export function byteLength(data: Uint8Array | string): number {

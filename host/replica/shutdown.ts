@@ -1,5 +1,6 @@
 /** A replica stops once, for the first of three reasons: a call of the program, its removal, or a failure. */
 
+import { SHARED_CONTEXT } from "../base/system.js";
 import { StoppedError } from "../node/errors.js";
 import type { Events } from "./events.js";
 
@@ -49,7 +50,7 @@ export class Shutdown {
     if (this.#closing === undefined) {
       // A listener of the signal may call stop(), which must find this call in progress.
       queueMicrotask(() => this.#running.abort());
-      this.#closing = this.close(isGraceful).finally(this.#resolveStopped);
+      this.#closing = SHARED_CONTEXT.runInAsyncScope(() => this.close(isGraceful)).finally(this.#resolveStopped);
     }
     return this.#closing;
   }

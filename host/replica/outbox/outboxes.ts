@@ -1,6 +1,7 @@
 /** The outboxes of a replica, and the wait for their items before it gives up the lead on purpose. */
 
 import { sleep } from "../../base/runtime.js";
+import { SHARED_CONTEXT } from "../../base/system.js";
 import type { ProgramContext } from "../context.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import { type OutboxPorts, settingsOf } from "./options.js";
@@ -32,7 +33,8 @@ export class Outboxes {
     if (earlier === undefined) {
       const outbox = new Outbox(settings, ports, this.context, this.options.stalls, () => this.#time());
       this.byQuery.set(settings.pending, outbox);
-      ports.whileLeader((signal, token) => outbox.run(signal, token)).catch(this.options.onFailure);
+      const run = () => ports.whileLeader((signal, token) => outbox.run(signal, token));
+      SHARED_CONTEXT.runInAsyncScope(run).catch(this.options.onFailure);
     } else if (this.options.isDevelopment) earlier.settings = settings;
     else {
       const hint = "call outbox() once. For hot reloading, start the replica with the option development";

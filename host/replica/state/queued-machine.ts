@@ -2,8 +2,12 @@
  * The state machine that a replica gives to its node. Entries, queries, snapshots and restorations share one queue, so
  * each sees the state that its position in the log gives it, however long the work before it takes. While the queue is
  * empty, a machine in memory skips it.
+ *
+ * All of that work begins in the shared async context. The context is not switched around each handler, because a store's
+ * `transaction` may set one for its commands, as ORMs do.
  */
 
+import { SHARED_CONTEXT } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
 import type { MaybePromise, StateStore } from "../../machine/machine.js";
@@ -144,7 +148,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const isTraced = tracer?.covers(index) === true;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
     const isPlain = !isTraced && !interpreter.rules.isRequested(index);
-    if (isIdle && isPlain && this.#applyAtOnce(bytes, index)) return;
+    if (isIdle && isPlain && SHARED_CONTEXT.runInAsyncScope(() => this.#applyAtOnce(bytes, index))) return;
     const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
     if (isTraced) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
@@ -183,7 +187,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Runs a task after all earlier work, with the state to itself. It is dropped if the machine is closed first. */
   run(task: Task): void {
     if (this.#isClosed) return;
-    if (this.#working === undefined && this.#options.store.durability === undefined) void task();
+    if (this.#working === undefined && this.#options.store.durability === undefined)
+      void SHARED_CONTEXT.runInAsyncScope(task);
     else this.#push(task);
   }
 
@@ -282,7 +287,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
         end();
       }
     })();
-    const abandon = () => pieces.return(undefined).finally(end);
+    const abandon = () => SHARED_CONTEXT.runInAsyncScope(() => pieces.return(undefined)).finally(end);
     const close = () => {
       isDropped = true;
       dequeued.resolve();
@@ -291,7 +296,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.#streams.add(close);
     if (this.#isClosed) close();
     const next = async () => {
-      const result = await pieces.next();
+      const result = await SHARED_CONTEXT.runInAsyncScope(() => pieces.next());
       // A closed generator ends as a complete one does.
       expectOpen();
       return result;
@@ -379,7 +384,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.#queue.push(work);
     this.#working ??= new Promise((resolve) => {
       this.#endWork = resolve;
-      void this.#work();
+      void SHARED_CONTEXT.runInAsyncScope(() => this.#work());
     });
   }
 

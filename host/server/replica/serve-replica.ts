@@ -1,5 +1,6 @@
 /** A replica's HTTP port. */
 
+import { SHARED_CONTEXT } from "../../base/system.js";
 import { BoardMember } from "../../boards/board-member.js";
 import type { KnownCalls } from "../../handler/options.js";
 import { expectReplica, replicaTarget } from "../../handler/replica-target.js";
@@ -44,5 +45,6 @@ export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends stri
     checkLiveness: () => (replica.operations.hasStopped ? replica.unreadyReason : undefined),
     observe: (signal) => observeReplica(replica, signal),
   };
-  return servePort(target, options);
+  // The port's requests inherit the async context in which it begins to listen.
+  return SHARED_CONTEXT.runInAsyncScope(() => servePort(target, options));
 }
