@@ -1,5 +1,7 @@
 /** Detects a test's fake timers that stand still. A replica would wait for them for ever, and so would its timeouts. */
 
+import { runInNextTick } from "./next-tick.js";
+
 type TimerName = "queueMicrotask" | "setImmediate" | "setTimeout";
 
 /** The timer functions without which no call of a replica completes. */
@@ -10,25 +12,39 @@ export const TICK_TIMERS: readonly TimerName[] = ["queueMicrotask", "setImmediat
 const WAITS = 10;
 const WAIT_MS = 25;
 
+type Timer = (task: () => void) => unknown;
+
 /**
- * The timer functions that are known to call back. Fakes that vitest or Jest installed before this module was loaded
- * have a `clock`.
+ * Whether a timer function is certainly the runtime's own. Only such a function may be kept, because a fake never calls
+ * back once its test has ended. The fakes of Jest, Vitest and Sinon have a `clock`, and all others have another name.
  */
+export function isRealTimer(timer: { readonly name: string } | undefined, name: string): boolean {
+  return timer?.name === name && !("clock" in timer);
+}
+
+/** The timer functions that are known to call back. */
 const running = new WeakSet<object>(
-  [globalThis.queueMicrotask, globalThis.setImmediate, setTimeout].filter((timer) => timer && !("clock" in timer)),
+  [...TICK_TIMERS, "setTimeout" as const].flatMap((name) =>
+    isRealTimer(globalThis[name], name) ? [globalThis[name]] : [],
+  ),
 );
 const realTimeout = running.has(setTimeout)
   ? setTimeout
   : (task: () => void, ms: number) => AbortSignal.timeout(ms).addEventListener("abort", task);
 
-const firstNextTick = globalThis.process?.nextTick;
+/** Makes a timer function that keeps running under a test's fakes, even if they were installed before this module. */
+function unfaked(name: string, current: () => Timer | undefined): Timer {
+  const first = current();
+  if (first !== undefined && isRealTimer(first, name)) return first;
+  return (task) => {
+    const timer = current() ?? runInNextTick;
+    return "clock" in timer ? realTimeout(task, 0) : timer(task);
+  };
+}
 
 /** Like `process.nextTick`. Jest fakes that function too, and each call then waits for a step of its clock. */
-export function realNextTick(task: () => void): void {
-  if (!("clock" in firstNextTick)) firstNextTick(task);
-  else if (!("clock" in process.nextTick)) process.nextTick(task);
-  else realTimeout(task, 0);
-}
+export const realNextTick = unfaked("nextTick", () => globalThis.process?.nextTick);
+export const realImmediate = unfaked("setImmediate", () => globalThis.setImmediate);
 
 /**
  * Checks that a test has not frozen the named timer functions.
@@ -43,7 +59,7 @@ function isUnknown(name: TimerName): boolean {
 }
 
 function probe(name: TimerName): Promise<unknown> {
-  const timer: (task: () => void) => unknown = globalThis[name];
+  const timer: Timer = globalThis[name];
   const message =
     `a replica cannot run while fake timers hold back ${name}: call vi.useFakeTimers({ toFake: ["Date"] }), ` +
     'jest.useFakeTimers({ advanceTimers: true }) or mock.timers.enable({ apis: ["Date"] }) before it starts';

@@ -4,6 +4,7 @@
  * tasks on one instance share its time slice, however many they are.
  */
 
+import { realImmediate } from "./fake-timers.js";
 import { runInNextTick } from "./next-tick.js";
 
 /** The time slice: ms of long work per tick. */
@@ -79,5 +80,5 @@ export class TimeSlicer {
   }
 }
 
-/** The time slicer that all long work in this process's event loop shares. */
-export const TIME_SLICER = new TimeSlicer(globalThis.setImmediate ?? runInNextTick, () => performance.now());
+/** The time slicer that all long work in this process's event loop shares. It must outlast a test's fakes. */
+export const TIME_SLICER = new TimeSlicer(realImmediate, () => performance.now());

@@ -5,7 +5,7 @@
  */
 
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
+import timers from "node:timers/promises";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
@@ -177,9 +177,9 @@ export class KeyClient {
     outer?.addEventListener("abort", end);
     if (outer?.aborted === true) end();
     const first = this.#askInTurn(asked, read, { ...retry, signal }, skipped);
-    const second = sleep(failoverMs, undefined, { signal }).then(() =>
-      this.#ask(asked, read, { ...retry, isQuiet: true, signal }, skipped + 1),
-    );
+    const second = timers
+      .setTimeout(failoverMs, undefined, { signal })
+      .then(() => this.#ask(asked, read, { ...retry, isQuiet: true, signal }, skipped + 1));
     try {
       return await Promise.race([first, second.catch(() => first)]);
     } finally {

@@ -8,7 +8,7 @@
 
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
-import { setTimeout as delay } from "node:timers/promises";
+import timers from "node:timers/promises";
 import { codeOf } from "../base/fs-errors.js";
 
 /** ms that a caller waits for a name's first answer. A later answer serves the next caller. */
@@ -34,7 +34,7 @@ export class SystemResolver {
   /** The newest addresses of a name, IPv4 first; undefined if there are none yet. */
   async find(host: string): Promise<readonly LookupAddress[] | undefined> {
     const call = this.#calls.get(host) ?? this.#enqueue(host);
-    if (!this.knows(host)) await Promise.race([call, delay(WAIT_MS, undefined, { ref: false })]);
+    if (!this.knows(host)) await Promise.race([call, timers.setTimeout(WAIT_MS, undefined, { ref: false })]);
     return this.#answers.get(host);
   }
 

@@ -6,7 +6,7 @@
  *   a row   [ the outbox's text, or 0 if the row is free | the length of the item's id | its characters ... ]
  */
 
-import { clearTimeout, setTimeout } from "node:timers";
+import timers from "node:timers";
 import { oldSpaceBytes } from "../../base/system.js";
 
 export const ROW_LENGTH = 128;
@@ -43,13 +43,13 @@ export class SendTable {
   /** Empties the table and stops the heartbeat. A send that ignores its signal may outlast the replica. */
   close(): void {
     this.rows.fill(0);
-    clearTimeout(this.#heartbeat);
+    timers.clearTimeout(this.#heartbeat);
   }
 
   #beat(): void {
     Atomics.add(this.pulse, 1, 1);
     this.pulse[2] = Number(isHeapHalfFull());
-    this.#heartbeat = this.pulse[0] === 0 ? undefined : setTimeout(() => this.#beat(), HEARTBEAT_MS).unref();
+    this.#heartbeat = this.pulse[0] === 0 ? undefined : timers.setTimeout(() => this.#beat(), HEARTBEAT_MS).unref();
   }
 }
 

@@ -3,6 +3,7 @@
 import timers, * as timerExports from "node:timers";
 import promises, * as promiseExports from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
+import { isRealTimer } from "../../../host/base/fake-timers.js";
 import type { Patches } from "./patches.js";
 
 /** The real `Date`, even under fake timers. A fake `Date` extends the real one, or returns its instances. */
@@ -22,8 +23,11 @@ const NEXT_TICK = isFake(process.nextTick)
 
 /** Puts the real timers and `Date` back: the simulator needs timers that fire, and dates that are plain data. */
 export function suspendFakeTimers(patches: Patches): void {
-  for (const [name, timer] of TIMERS) for (const owner of [globalThis, timers]) patches.set(owner, name, timer);
-  for (const [name, timer] of PROMISES) patches.set(promises, name, timer);
+  // The imported functions may be fakes themselves, and their test may have ended.
+  const restore = (owner: object, name: string, imported: unknown) =>
+    patches.set(owner, name, isRealTimer(Reflect.get(owner, name), name) ? Reflect.get(owner, name) : imported);
+  for (const [name, timer] of TIMERS) for (const owner of [globalThis, timers]) restore(owner, name, timer);
+  for (const [name, timer] of PROMISES) restore(promises, name, timer);
   patches.set(globalThis, "Date", RealDate);
   if (isFake(process.nextTick)) patches.set(process, "nextTick", NEXT_TICK);
   if (isFake(queueMicrotask))
