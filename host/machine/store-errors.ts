@@ -82,6 +82,11 @@ export function isSqliteError(error: unknown): boolean {
   return attempt(error, ({ code }) => /^(ERR_)?SQLITE_/.test(String(code))) === true;
 }
 
+/** Whether an error has come out of SQLite or its driver. */
+export function isDriverError(error: object): boolean {
+  return origins.get(error) === "store" || hasDriverClass(error);
+}
+
 export function isStoreFailure(error: unknown): boolean {
   return hasOrigin(error, isOfSystemCall) || sqliteFailureOf(error) !== undefined || isOfClosedConnection(error);
 }

@@ -9,6 +9,7 @@ import { isError, isInstance } from "../../base/realms.js";
 import { SlabAllocator } from "../../base/slab.js";
 import { mainGlobals } from "../../base/system.js";
 import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
+import { isDriverError } from "../../machine/store-errors.js";
 import { OutcomeUnknownError } from "../../node/errors.js";
 import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js";
 
@@ -69,7 +70,11 @@ export function encodeError(error: unknown): Uint8Array {
  */
 function hasClass(error: unknown, name: "Error" | (typeof ENGINE_CLASSES)[number]): error is Error {
   const kind = globalThis[name];
-  return error instanceof kind || (isInstance<Error>(error, kind) && error instanceof mainGlobals()[name]);
+  if (error instanceof kind) return true;
+  if (!isInstance<Error>(error, kind)) return false;
+  const mainKind = mainGlobals()[name];
+  // Jest gives each test file a context, but a native driver stays in that of the first file.
+  return error instanceof mainKind || (kind !== mainKind && isDriverError(error));
 }
 
 function dataField(name: string, value: unknown): [string, unknown][] {

@@ -1,6 +1,7 @@
 /** No value that the application's code throws or returns stops a member, and no caller's text passes for a failure of the disk. */
 
 import { readFileSync, rmSync } from "node:fs";
+import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { failureOf } from "../../../../host/handler/failures.js";
@@ -190,6 +191,11 @@ it("an error keeps the bytes that 0.3.0 stored", () => {
   const error = Object.assign(new Rejection("no"), { count: 1, callback: fail, message: ["a", "b"] });
   expect(encodeError(error)).toEqual(encodeData([2, { name: "Refusal", code: "NO", count: 1, message: "a,b" }]));
   expect(encodeError(fail)).toEqual(encodeData([1, "an error that is not plain data"]));
+});
+
+it("outside a test runner's context, a driver's error from another realm stays a value that is not plain data", () => {
+  const error = runInNewContext("Object.assign(new (class SqliteError extends Error {})(), { code: 'SQLITE_ERROR' })");
+  expect(encodeError(markStoreError(error))).toEqual(encodeError(fail));
 });
 
 describe("a failure of the store", () => {
