@@ -19,3 +19,7 @@ it.each([
 it("inputs are drawn from the schemas of zod and ArkType", async () => {
   expect(await run(projectWithPrograms(PACKAGES), process.execPath, ["simulate-schemas.mjs"])).toBe("passed");
 });
+
+it("the clock and the time zone of the engine's own Temporal are simulated", async () => {
+  expect(await run(projectWithPrograms(), RUNTIMES["Node 26"], ["simulate-temporal.mjs"])).toBe("passed");
+});

@@ -17,6 +17,7 @@ const { parse } = RealDate;
 
 export function patchDates(patches: Patches): void {
   patchLocalMethods(patches);
+  patchTemporal(patches);
   patches.method(Date, "now", now);
   patches.method(Date, "parse", (environment, [text]) => parseIn(environment, "Date.parse()", String(text)));
   patches.class(
@@ -32,6 +33,21 @@ export function patchDates(patches: Patches): void {
     },
     (environment) => String(new RealDate(environment.timeOfDay("Date()"))),
   );
+}
+
+/** The engine's own `Temporal` does not read the clock through `Date`, nor the time zone through `Intl`. */
+function patchTemporal(patches: Patches): void {
+  const { Instant, Now } = Reflect.get(globalThis, "Temporal") ?? {};
+  if (Now === undefined) return;
+  const source = "Temporal.Now";
+  patches.method(Now, "instant", (environment) =>
+    Instant.fromEpochMilliseconds(Math.floor(environment.timeOfDay(source))),
+  );
+  patches.method(Now, "timeZoneId", (environment, _, real) => zoneOf(environment, source) ?? real());
+  const zoned = ([zone = Now.timeZoneId()]: unknown[]) => Now.instant().toZonedDateTimeISO(zone);
+  patches.method(Now, "zonedDateTimeISO", (_, args) => zoned(args));
+  for (const kind of ["Date", "Time", "DateTime"])
+    patches.method(Now, `plain${kind}ISO`, (_, args) => zoned(args)[`toPlain${kind}`]());
 }
 
 function now(environment: Environment, _: unknown[], real: () => unknown): unknown {

@@ -23,6 +23,12 @@ export function patchLocale(patches: Patches): void {
     patches.method(String.prototype, name, withLocale(name));
   for (const { prototype } of [Number, BigInt])
     patches.method(prototype, "toLocaleString", withLocale("toLocaleString"));
+  const temporal = Reflect.get(globalThis, "Temporal") ?? {};
+  for (const name of Object.getOwnPropertyNames(temporal)) {
+    // Only an instant takes the zone of the process.
+    const substitute = (name === "Instant" ? withLocaleAndZone : withLocale)(`Temporal.${name}'s toLocaleString`);
+    patches.method(temporal[name].prototype ?? {}, "toLocaleString", substitute);
+  }
   patches.method(String.prototype, "localeCompare", withLocale("localeCompare", 1));
 }
 

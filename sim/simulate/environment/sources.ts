@@ -2,8 +2,10 @@
 
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
-import os from "node:os";
+import os, { hostname } from "node:os";
 import { performance } from "node:perf_hooks";
+import { createRequire } from "../../../host/base/create-require.js";
+import { warn } from "../../../host/base/warning.js";
 import type { Random } from "../../base/random.js";
 import { patchDates } from "./dates.js";
 import { patchErrors } from "./engine-errors.js";
@@ -21,6 +23,7 @@ const NANOSECONDS = 1_000_000_000n;
 const realTimers = new Patches();
 const sources = new Patches();
 let users = 0;
+let hasWarned = false;
 
 /** Does work with the global clocks, randomness and timers patched for simulated code. Calls may overlap. */
 export async function intercepted<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -29,6 +32,7 @@ export async function intercepted<Result>(work: () => Promise<Result>): Promise<
     for (const patch of [patchClocks, patchRandom, patchProcess, patchDates, patchLocale, patchTimers, patchErrors])
       patch(sources);
     syncBuiltinESMExports();
+    warnOfRealImports();
     watchForHangs();
   }
   try {
@@ -43,6 +47,17 @@ export async function intercepted<Result>(work: () => Promise<Result>): Promise<
       realTimers.undo();
     }
   }
+}
+
+/**
+ * Jest and Vitest's VM pools copy the exports of Node's modules, so no patch reaches a named import. A test in CommonJS,
+ * which is then the main module, gets the patched modules themselves.
+ */
+function warnOfRealImports(): void {
+  if (hasWarned || hostname === os.hostname || createRequire(process.execPath).main) return;
+  hasWarned = true;
+  const problem = "in this test runner, simulate cannot reach named imports from node:os, node:crypto and node:timers";
+  warn("real-imports", `${problem}: use default imports, as in import timers from "node:timers/promises"`);
 }
 
 function patchClocks(patches: Patches): void {
