@@ -17,9 +17,12 @@ const budgets = new WeakMap<RunningReplica, MemoryBudget>();
 /** Throws a TypeError unless the first argument of the function `subject` is a running replica. */
 export function expectReplica(subject: string, replica: unknown): asserts replica is RunningReplica {
   if (replica instanceof RunningReplica) return;
-  throw new TypeError(
-    `the first argument of ${subject} is ${kindOf(replica)}: give the result of await startReplica()`,
-  );
+  // A replica or a member among boards has a class. A mock, or the replica of a simulated program, is a plain object.
+  const isOfOtherCopy = "operations" in Object(replica) && "stop" in Object(Object.getPrototypeOf(replica));
+  const problem = isOfOtherCopy
+    ? "comes from another copy of metalraft: install and bundle only one copy"
+    : `is ${kindOf(replica)}: give the result of await startReplica()`;
+  throw new TypeError(`the first argument of ${subject} ${problem}`);
 }
 
 export function replicaTarget(replica: RunningReplica): CallTarget {

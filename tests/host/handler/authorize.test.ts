@@ -1,5 +1,5 @@
 import { format } from "node:util";
-import { describe, expect, expectTypeOf, it } from "vitest";
+import { describe, expect, expectTypeOf, it, vi } from "vitest";
 import type { Reply } from "../../../host/client/replica/protocol.js";
 import { type Authorize, callHandler, type RequestedCall } from "../../../host/index.js";
 import { encodeData } from "../../../host/machine/codec.js";
@@ -192,6 +192,16 @@ describe("callHandler", () => {
     const [during] = await Promise.all([ask(), replica.stop()]);
     expect([during.status, (await ask()).status]).toEqual([503, 503]);
     expect(noticesOf("authorize-failed")).toEqual([]);
+  });
+
+  it("tells a replica of another copy of the library from a lookalike, as serveReplica does", async () => {
+    const { replica } = await serve("callHandler");
+    vi.resetModules();
+    const { callHandler: otherHandler } = await import("../../../host/handler/call-handler.js");
+    const { serveReplica } = await import("../../../host/server/replica/serve-replica.js");
+    expect(() => otherHandler(replica, { calls: true })).toThrow("comes from another copy of metalraft");
+    await expect(serveReplica(replica, { listen: "127.0.0.1:0" })).rejects.toThrow("another copy");
+    expect(() => otherHandler({ ...replica }, { calls: true })).toThrow("await startReplica()");
   });
 
   it("names a mistake in its arguments", async () => {
