@@ -14,14 +14,7 @@ import { expectOwnDirectory } from "../member/directory/lock.js";
 import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
 import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
-import {
-  exposureNotice,
-  isExposed,
-  type MemberNotice,
-  removalNotice,
-  TORN_TAIL,
-  warnUnlessRoutine,
-} from "../member/notices.js";
+import { exposureNotice, isExposed, type MemberNotice, removalNotice, warnUnlessRoutine } from "../member/notices.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
 import { NodeFailedError } from "../node/errors.js";
 import type { NodeNotice, RaftNodeOptions } from "../node/options.js";
@@ -153,7 +146,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     this.#offered = this.calls;
     const fileSystem = new NodeFileSystem();
     expectOwnDirectory(data, { kind: "board member", cluster, id }, fileSystem);
-    const storage = new LabelledLog({ directory: data, onNotice: () => onNotice(TORN_TAIL) }, this.#machine.names.name);
+    const storage = new LabelledLog(data, this.#machine.names.name, onNotice);
     const hasFiles = listIfThere(data, fileSystem).length > 0;
     this.#record = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
     if (hasFiles) this.#record.load();

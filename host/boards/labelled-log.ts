@@ -3,6 +3,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { readIfThere } from "../base/text-file.js";
+import { type MemberNotice, TORN_TAIL } from "../member/notices.js";
 import { readMirrored, writeMirrored } from "../storage/fs/mirrored-file.js";
 import { snapshotIndex } from "../storage/fs/snapshot-names.js";
 import { WalStorage } from "../storage/wal/wal.js";
@@ -13,9 +14,10 @@ export class LabelledLog extends WalStorage {
   readonly #machine: string;
 
   /** @param machine the name of the machine in its initial state */
-  constructor(options: ConstructorParameters<typeof WalStorage>[0] & { readonly directory: string }, machine: string) {
-    super(options);
-    this.#directory = options.directory;
+  constructor(directory: string, machine: string, onNotice: (notice: MemberNotice | typeof TORN_TAIL) => void) {
+    const waiting = { onWaiting: (message: string) => onNotice({ kind: "lock-waits", message }) };
+    super({ directory, waiting, onNotice: () => onNotice(TORN_TAIL) });
+    this.#directory = directory;
     this.#machine = machine;
   }
 

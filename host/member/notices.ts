@@ -7,6 +7,8 @@ import type { NodeId } from "../traits/transport.js";
 export interface MemberNotice {
   readonly kind: /** The member's record is damaged. Its facts are learned again. */
     | "record-damaged"
+    /** The start waits for the data directory, which a member in another container or on another host has locked. */
+    | "lock-waits"
     /** The cluster goes on without this member. */
     | "removed"
     /** This empty member has reached a cluster that does not list it. It waits, and founds none. */

@@ -1,5 +1,7 @@
 /** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
 
+import { accessSync, closeSync, constants, openSync } from "node:fs";
+import { codeOf, describeFileError } from "../../base/fs-errors.js";
 import type { Machine } from "../../machine/machine.js";
 import { lockDirectory } from "../../member/directory/lock.js";
 import { RECORD_FILE, ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -11,6 +13,7 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
 import { type WalOptions, WalStorage } from "../../storage/wal/wal.js";
+import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { ProgressFile } from "../faulty-code/progress-file.js";
 import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
@@ -57,5 +60,24 @@ export async function openDataDirectory(
   } catch (error) {
     lock.release();
     throw error;
+  }
+}
+
+/** SQLite silently opens a read-only database, so only the first command would fail, without naming the file. */
+export function expectWritableDatabase(directory: string): void {
+  for (const file of ["", "-wal", "-shm"].map((suffix) => `${directory}/machine/state.db${suffix}`)) {
+    if (!denialOf(() => accessSync(file, constants.W_OK))) continue;
+    // `access` ignores the capabilities of a process. It comes first because closing a file drops SQLite's locks on it.
+    const denial = denialOf(() => closeSync(openSync(file, "r+")));
+    if (denial) throw new StorageError(describeFileError("write", file, denial), file);
+  }
+}
+
+/** The error of an operation on a file, if the system forbids it. */
+function denialOf(operation: () => void): unknown {
+  try {
+    return operation();
+  } catch (error) {
+    return ["EACCES", "EPERM", "EROFS"].includes(codeOf(error) ?? "") ? error : undefined;
   }
 }

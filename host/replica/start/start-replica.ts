@@ -12,10 +12,11 @@ import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
+import type { Events } from "../events.js";
 import { openWatchdog } from "../faulty-code/watchdog.js";
 import { checkReplicaBackup } from "../operations/backup-check.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
-import { openDataDirectory } from "./data-directory.js";
+import { expectWritableDatabase, openDataDirectory } from "./data-directory.js";
 import { prepareBundle } from "./kept-bundles.js";
 import { claimForKind } from "./machine-kind.js";
 import { startIn } from "./open-directories.js";
@@ -57,16 +58,21 @@ async function openData(
   machine: Machine,
   id: NodeId,
   options: ReplicaOptions<PemInput>,
+  { notices }: Events,
 ): Promise<ReplicaData> {
   const { lockTimeout = 0, signal } = options;
+  const onWaiting = (message: string) => notices.once({ kind: "lock-waits", message });
+  const fileSystem = new NodeFileSystem({ onWaiting, ...(signal && { signal }) });
   for (const deadline = PROCESS_RUNTIME.now() + lockTimeout; ; signal?.throwIfAborted()) {
     let data: ReplicaData | undefined;
     try {
-      data = await openDataDirectory(directory, machine, id);
+      data = await openDataDirectory(directory, machine, id, { fileSystem });
       claimForKind(directory, machine, data.record);
+      if (machine.isDurable === true) expectWritableDatabase(directory);
       return data;
     } catch (error) {
       data?.release?.();
+      signal?.throwIfAborted();
       if (!(error instanceof DirectoryInUseError)) throw error;
       if (PROCESS_RUNTIME.now() >= deadline)
         throw new StorageError(`${error.message} ${lockHint(error, options)}`, error.file);

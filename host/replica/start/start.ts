@@ -3,6 +3,7 @@
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
 import { checkTimers, TICK_TIMERS } from "../../base/fake-timers.js";
 import { describeError } from "../../base/fs-errors.js";
+import { SHARED_CONTEXT } from "../../base/system.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -70,7 +71,10 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly network?: MemoryNetwork | undefined;
   /** Makes another transport, in place of TCP. */
   readonly transport?: ((node: { readonly id: NodeId; readonly cluster: bigint }) => Transport) | undefined;
-  /** The ms for which the start waits while another process has the data directory, as under `pm2 reload`. Default 0. */
+  /**
+   * The ms for which the start waits while another process has the data directory, as under `pm2 reload`. Default 0. A
+   * process in another container or on another host is always awaited for a minute.
+   */
   readonly lockTimeout?: number | undefined;
   /** A listener of "notice" that also hears those of the start. */
   readonly onNotice?: ((notice: ReplicaNotice) => void) | undefined;
@@ -93,7 +97,13 @@ export interface ConnectionRequest {
 
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
-  openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions<PemInput>): Promise<ReplicaData>;
+  openData(
+    directory: string,
+    machine: Machine,
+    id: NodeId,
+    options: ReplicaOptions<PemInput>,
+    events: Events,
+  ): Promise<ReplicaData>;
   /** The full path of a directory. The program may change its working directory later. */
   locate?(directory: string): string;
   /** Runs a start on a data directory, and registers its replica there. See open-directories.ts. */
@@ -152,7 +162,8 @@ export async function startOn(platform: Platform, machine: Machine, given: Repli
   if (development && (members.length > 1 || join !== undefined)) throw notAloneError();
   const waitsForDisk = data !== undefined && members.length === 1;
   await checkTimers(waitsForDisk ? [...TICK_TIMERS, "setTimeout"] : TICK_TIMERS);
-  const start = () => assemble(platform, machine, members, options);
+  // The replica outlives a request that starts it.
+  const start = () => SHARED_CONTEXT.runInAsyncScope(() => assemble(platform, machine, members, options));
   return data === undefined || platform.startIn === undefined ? start() : platform.startIn(data, development, start);
 }
 
@@ -167,7 +178,8 @@ async function assemble(
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, program, options);
   const openBundles = await bundleOf(platform, program, options);
-  const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
+  const parts =
+    data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options, events);
   const watchdog = platform.openWatchdog?.(stallTimeout, data);
   const skipValues = readSkipValues();
   for (const note of watchdog?.lastNotes ?? [])

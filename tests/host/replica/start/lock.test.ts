@@ -25,6 +25,18 @@ it("waits for the directory only with lockTimeout", async () => {
   expect(await next.commands.add("b")).toBe(2);
 });
 
+it("the wait for another container has a notice, and ends on the signal", async () => {
+  const data = temporaryDirectory();
+  const owner = { ...identify(process.pid), bootId: "00000000-0000-4000-8000-000000000000", host: "old-container" };
+  writeLock(lockFile(data, owner), owner);
+  const controller = new AbortController();
+  const onNotice = vi.fn(() => controller.abort(new Error("no longer wanted")));
+  await expect(startReplica(journal, { data, onNotice, signal: controller.signal })).rejects.toThrow(
+    "no longer wanted",
+  );
+  expect(onNotice.mock.calls).toEqual([[{ kind: "lock-waits", message: expect.stringContaining("(old-container)") }]]);
+});
+
 it("the error tells a reloaded module from another process", async () => {
   const data = temporaryDirectory();
   const old = await startReplica(journal, { data });
