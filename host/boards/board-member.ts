@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { resolve } from "node:path";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
+import { sleep, succeeds } from "../base/runtime.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { MemberInfo } from "../core/configuration.js";
 import type { ClusterContext } from "../member/context.js";
@@ -97,6 +98,9 @@ const OPTIONS = Object.keys({
   onFailure: 0,
   onLeader: 0,
 } satisfies Record<keyof BoardMemberOptions, 0>);
+
+/** The ms that a stop gives a pending change of members. */
+const CHANGE_WAIT_MS = 1000;
 
 /** A Node process as a member of a cluster of boards. `startBoardMember` makes one. */
 export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
@@ -306,8 +310,11 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   async stop(): Promise<void> {
     this.#running.abort();
     await Promise.all([this.#record.idle(), this.#deployParts.files.idle()]);
-    // If this fails, the next start takes it.
-    await this.#duties.snapshotAfterSwitch().catch(() => undefined);
+    // Without this snapshot, the next start takes it. It waits for a change of members, which may never be committed.
+    const ended = new AbortController();
+    void succeeds(this.#duties.snapshotAfterSwitch()).then(() => ended.abort());
+    do await sleep(PROCESS_RUNTIME, CHANGE_WAIT_MS, ended.signal);
+    while (!ended.signal.aborted && !this.node.status.changePending);
     await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
   }
 

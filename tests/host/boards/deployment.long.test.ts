@@ -7,6 +7,7 @@ import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
 import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
 import { Header, MessageKind } from "../../../host/core/abi.js";
+import { RaftNode } from "../../../host/node/raft-node.js";
 import { UdpTransport } from "../../../host/transport/udp/udp.js";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
@@ -145,6 +146,26 @@ it("a leader catches up an empty voter that the majority needs after a switch, e
   expect(three.node.status.lastIndex).toBe(0);
   lossy.mockRestore();
   expect(await three.commands.add({ amount: 1 }, { timeout: 30_000 })).toBe(1);
+});
+
+it("a leader stops although its snapshot after a switch waits for a change of members", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const start = await cluster(false, second);
+  const members = [await start(1), await start(2), await start(3)];
+  // No snapshot is taken until the change is pending.
+  const snapshot = vi.spyOn(RaftNode.prototype, "snapshot").mockRejectedValue(new Error("not yet"));
+  onTestFinished(() => snapshot.mockRestore());
+  const leader = await eventually("the switch", () => members.find((each) => each.node.isLeader && each.version === 2));
+  await leader.commands.add({ amount: 1 }, patient);
+  const silent = vi.spyOn(UdpTransport.prototype, "send").mockReturnValue(undefined);
+  onTestFinished(() => silent.mockRestore());
+  leader.node.addMember({ id: 4, address: "127.0.0.1:1" }, { promote: false }).catch(() => undefined);
+  await eventually("the change", () => leader.node.status.changePending || undefined);
+  await Promise.all(members.filter((each) => each !== leader).map(({ node }) => node.stop()));
+  snapshot.mockRestore();
+  await leader.stop();
+  expect(leader.node.status).toMatchObject({ running: false, snapshotIndex: 0 });
 });
 
 it("a leader catches up a voter that starts after an early snapshot, in a log that began with version 2", {
