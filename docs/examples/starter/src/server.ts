@@ -8,6 +8,8 @@ import { machine, outboxCalls } from "./machine.ts";
 import { watchReadiness } from "./readiness.ts";
 import { settings, withVariables } from "./settings.ts";
 
+// A closed pipe or a full disk for the log must not end the member.
+for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
 const log = (line: string) => console.log(`member ${settings.replica.id ?? 1}: ${line}`);
 const replica = await startReplica(machine, {
   ...settings.replica,
