@@ -9,7 +9,7 @@ import { isInstance } from "../base/realms.js";
 import { yieldTick } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
-import { EventKind, Header, MessageFormat, MessageKind, Role, StatusCode, TimerKind } from "../core/abi.js";
+import { Append, EventKind, Header, MessageFormat, MessageKind, Role, StatusCode, TimerKind } from "../core/abi.js";
 import { encodeConfiguration } from "../core/configuration.js";
 import { CoreInstance } from "../core/instance.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
@@ -498,9 +498,10 @@ export class Engine<Result> implements NodeContext {
       this.repairs.heard(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
     }
     if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
-    // The leader sends the entries again. Its heartbeats still arrive.
+    // The leader sends the entries again. Its heartbeats still arrive. But a restarted leader learns how much is
+    // committed only by a commit of its own, and the machine's queue may be waiting for that leader's state.
     const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
-    if (hasEntries && this.#backlog !== undefined) return;
+    if (hasEntries && this.#backlog !== undefined && commitIn(bytes) >= core.commit) return;
     // The core holds one chunk of a snapshot until its next flush, and would drop a second one.
     if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#tick();
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
@@ -807,4 +808,9 @@ export async function closeAll(parts: readonly (() => Promise<void> | undefined)
     }
   }
   if (errors.length > 0) throw errors[0];
+}
+
+/** The leader's commit index in an Append message. */
+function commitIn(append: Uint8Array): number {
+  return Number(new DataView(append.buffer, append.byteOffset).getBigUint64(Header.size + Append.commit, true));
 }

@@ -117,8 +117,10 @@ const RECIPES: readonly Row[] = [
 
 // biome-ignore format: a table
 const REPLAYS: readonly Row[] = [
-  ["awaits-a-new-commit", "A source's replay ends without a new commit.", "needs no new commit",
+  ["awaits-a-new-commit", "A source waits for its replay, and for nothing later.", "if another member leads",
     "host/replica/start/phases.ts", "interpreter.completedIndex < end", "end > 0"],
+  ["starves-its-source", "A full member lets a restarted leader learn what is committed.", "if the source leads",
+    "host/node/engine.ts", "commitIn(bytes) >= core.commit", "commitIn(bytes) >= 0"],
   ["overlooks-an-activation", "A replay includes the activations after the last command.", "earlier bundle",
     "host/replica/start/phases.ts", ", ...activations.map(Number)", ""],
 ];

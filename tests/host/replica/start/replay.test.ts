@@ -2,6 +2,7 @@
 
 import { describe, expect, it, vi } from "vitest";
 import { sleep } from "../../../../host/base/runtime.js";
+import { Header, MessageKind } from "../../../../host/core/abi.js";
 import { defineMachine, type Machine } from "../../../../host/index.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { longTest } from "../../../support/extent.js";
@@ -37,7 +38,6 @@ describe("the source of a resync that restarts before its snapshot", () => {
 
   async function restartSource(cluster: Deployment) {
     await cluster.crash(1);
-    await cluster.sleep(1000);
     await cluster.start(programOf(1), 1);
     await cluster.until(() => [...cluster.running.values()].every(({ isReady }) => isReady));
   }
@@ -50,12 +50,14 @@ describe("the source of a resync that restarts before its snapshot", () => {
     expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
   });
 
-  longTest("needs no new commit, which the waiting members have no room for", async () => {
+  longTest.each(["another member", "the source"])("is not held up by full members if %s leads", async (leader) => {
     const cluster = await orderResync();
     const fill = async () => {
       for (let count = 0; count < 60; count++) await cluster.command(1, "pad", new Uint8Array(900_000));
     };
     await expect(fill()).rejects.toMatchObject({ name: "OutcomeUnknownError" });
+    const mayCampaign = (id: number) => (id === 1) === (leader === "the source");
+    cluster.drops = (from, _, bytes) => bytes[Header.kind] === MessageKind.VOTE_REQUEST && !mayCampaign(from);
     await restartSource(cluster);
     expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
   });
