@@ -1,4 +1,4 @@
-/** Mutants of `sqliteStore`. No simulated world opens SQLite, so only tests find them. */
+/** Mutants of `sqliteStore`. The ledger's SQL keeps all rules, and its files meet no power failure, so only tests find them. */
 
 import type { HostMutant, Mutant } from "../mutant.js";
 
@@ -9,6 +9,13 @@ const MUTANTS: readonly Mutant[] = [
     file: "host/machine/sqlite/transactions.ts",
     text: "this.#commit();\n      return result;",
     instead: "return result;",
+  },
+  {
+    name: "sqlite-failed-batch-loses-its-entries",
+    rule: "The entries that have run are committed, even if their batch fails after them.",
+    file: "host/machine/sqlite/transactions.ts",
+    text: "if (!this.connection.isClosed && this.connection.isInTransaction) this.#commit();",
+    instead: "",
   },
   {
     name: "sqlite-rolled-back-commands-lost",
@@ -131,7 +138,24 @@ const MUTANTS: readonly Mutant[] = [
   },
 ];
 
-export const SQLITE_MUTANTS: readonly HostMutant[] = MUTANTS.map((mutant) => ({
-  ...mutant,
-  tests: ["tests/host/machine/sqlite/store.test.ts"],
-}));
+const SYNC_MUTANTS: readonly Mutant[] = [
+  {
+    name: "sqlite-restored-file-not-synced",
+    rule: "A restored database is durable before it replaces the old one.",
+    file: "host/machine/sqlite/files.ts",
+    text: "await syncHandle(file);",
+    instead: "void syncHandle;",
+  },
+  {
+    name: "sqlite-restored-name-not-synced",
+    rule: "The name of a restored database is durable before the restore ends.",
+    file: "host/machine/sqlite/files.ts",
+    text: "await fileSystem.syncFolder(",
+    instead: "void fileSystem.syncFolder(",
+  },
+];
+
+export const SQLITE_MUTANTS: readonly HostMutant[] = [
+  ...MUTANTS.map((mutant) => ({ ...mutant, tests: ["tests/host/machine/sqlite/store.test.ts"] })),
+  ...SYNC_MUTANTS.map((mutant) => ({ ...mutant, tests: ["tests/host/machine/sqlite/power-failures.test.ts"] })),
+];

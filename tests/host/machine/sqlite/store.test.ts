@@ -101,6 +101,78 @@ describe("transactions", () => {
   });
 });
 
+describe("a shared transaction", () => {
+  /** Entries that end, outlive or spoil a transaction in some way. */
+  const ENTRIES = [
+    add(5),
+    `${add(6)}; ${add(1)}`,
+    "INSERT OR ROLLBACK INTO users VALUES (1)",
+    `BEGIN; ${add(7)}`,
+    `BEGIN; ${add(8)}; COMMIT`,
+    "PRAGMA defer_foreign_keys = ON",
+    "INSERT INTO orders VALUES (9)",
+    "DROP TABLE orders; CREATE TABLE orders (user REFERENCES users DEFERRABLE INITIALLY DEFERRED)",
+    "DROP TABLE orders; CREATE TABLE orders (user CHECK (user < 9) UNIQUE ON CONFLICT ROLLBACK)",
+    "INSERT INTO orders VALUES (1), (1)",
+  ];
+  const stateOf = (db: Database) => `${storedIndexOf(db)}: users ${usersIn(db)}, ${ordersIn(db)} orders`;
+
+  /** Runs entries until one fails. `states` has what a crash would have left during and after each, and at the end. */
+  async function play(entries: readonly string[], isShared: boolean) {
+    const { db, outside, run, transactions } = await open();
+    const states = [stateOf(outside)];
+    const apply = async () => {
+      for (const sql of entries) {
+        await run(() => {
+          db.exec(sql);
+          states.push(stateOf(outside));
+        });
+        states.push(stateOf(outside));
+      }
+    };
+    const error = await (isShared ? transactions.batch(apply) : apply()).catch(String);
+    const failed = stateOf(outside);
+    await transactions.batch(() => run("INSERT INTO users SELECT max(id) + 10 FROM users"));
+    return { states, end: [error, failed, stateOf(outside)] };
+  }
+
+  it.each(ENTRIES)("commits only states that single transactions have too, after %s", async (first) => {
+    for (const second of ENTRIES) {
+      const entries = ["INSERT INTO users SELECT max(id) + 1 FROM users", add(3), first, second, add(4)];
+      const [alone, shared] = [await play(entries, false), await play(entries, true)];
+      expect(shared.end, second).toEqual(alone.end);
+      expect(alone.states, second).toEqual(expect.arrayContaining(shared.states));
+    }
+  });
+
+  it("commits the earlier entries if the batch fails between two", async () => {
+    const { outside, run, transactions } = await open();
+    const failing = transactions.batch(() => run(add(2)).then(() => Promise.reject(new Error("no such bundle"))));
+    await expect(failing).rejects.toThrow("no such bundle");
+    expect(stateOf(outside)).toBe("2: users 1,2, 1 orders");
+  });
+
+  it.each(["migration", "rehearsal"] as const)("is committed before a %s, which may be rolled back", async (kind) => {
+    const { outside, run, transactions } = await open();
+    await transactions.batch(async () => {
+      await run(add(2));
+      await expect(run(`${add(3)}; ${add(1)}`, kind)).rejects.toThrow("UNIQUE");
+    });
+    expect(stateOf(outside)).toBe("2: users 1,2, 1 orders");
+  });
+
+  it.each(["between two entries", "at its end"])("that is lost %s is never taken for committed", async (when) => {
+    const { file, outside, run, transactions } = await open();
+    const batch = transactions.batch(async () => {
+      await run(add(2));
+      file.writer.raw.exec("ROLLBACK");
+      if (when === "between two entries") await run(add(3));
+    });
+    const isCommitted = await batch.then(() => true).catch(() => false);
+    expect([isCommitted, usersIn(outside)]).toEqual(when === "at its end" ? [false, "1"] : [true, "1,2,3"]);
+  });
+});
+
 describe("the guards of a statement that has run before", () => {
   it.each(["prepare", "run"])("notice at its %s that an unwrapped call has ended the transaction", async (when) => {
     const { db, file, outside, run } = await open();

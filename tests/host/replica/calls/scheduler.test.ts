@@ -147,4 +147,25 @@ describe("a due command", () => {
     await cluster.sleep(1000);
     expect(ledgerOf(2).lines).toEqual(["first", undefined]);
   });
+
+  it.each(["reads", "runs"])("runs if the last command sets it while the leader %s another timer", async (deed) => {
+    const [cluster, ledgerOf] = [new VirtualCluster(1), ledgers()];
+    const machine = durableJournal(ledgerOf) as Machine;
+    const slowly = <Value>(value: Value) => new Promise<Value>((resolve) => setTimeout(resolve, 4, value));
+    const due = {
+      add: ({ file }: { file: Ledger }) => (file.lines.at(-1) === "last" ? 0 : null),
+      other: ({ file }: { file: Ledger }) => slowly(file.lines.at(-1) === "runs" ? 0 : null),
+    };
+    const other = ({ added }: { added: string[] }) => added.push("other");
+    const { commands } = await cluster.start(
+      { ...machine, commands: { ...machine.commands, other }, due } as Machine,
+      1,
+    );
+    for (let gap = 0; gap < 40; gap++) {
+      void commands["add"]?.(deed);
+      setTimeout(() => commands["add"]?.("last"), gap);
+      await cluster.sleep(300);
+      expect(ledgerOf(1).lines.slice(-2), `${gap} ms apart`).toEqual(["last", undefined]);
+    }
+  });
 });

@@ -51,6 +51,18 @@ it("sends the later commands if one is withdrawn before the response to its batc
   expect(sent()).toEqual(["new", "old"]);
 });
 
+it("sends only the unsent commands in a new session, if a snapshot lacks the old one", async () => {
+  const { sent, submit, submitter } = follower();
+  submit("sent");
+  await settle();
+  submit("unsent");
+  submitter.restored({ responsesOf: () => undefined } as never);
+  expect(submitter.session).toBe(0);
+  submitter.session = 8;
+  await settle();
+  expect(sent()).toEqual(["sent", "unsent"]);
+});
+
 describe("a command that expires while its batch is in flight", () => {
   async function twoInFlight() {
     const member = follower();
