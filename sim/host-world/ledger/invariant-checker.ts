@@ -1,12 +1,13 @@
 /** Reads the members' states for invariants.ts, and checks them. It changes nothing in a run. */
 
+import type { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
 import type { ProgramStatus } from "../../../host/replica/cluster/peer-status.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import { decodeEntry, type Entry, isEntry } from "../../../host/replica/state/entry.js";
 import type { Interpreter } from "../../../host/replica/state/interpreter.js";
 import { before } from "./before.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
-import { type Cluster, INVARIANTS, type Invariant, type Member } from "./invariants.js";
+import { type Cluster, INVARIANTS, type Invariant, isDone, type Member } from "./invariants.js";
 import type { Oracle } from "./oracle.js";
 import { mayLoseWrites } from "./settings.js";
 
@@ -23,9 +24,13 @@ class History {
   readonly records: Member[];
   sessions: number[] = [];
 
-  /** A recovered member keeps its record, whose facts go back to the `former` cluster. */
-  constructor(former: History | undefined) {
-    this.records = [...(former?.records ?? [])];
+  /**
+   * A recovered member keeps its record, which may say that members of the `former` cluster have finished a resync.
+   * Their records count as evidence for that alone. A restored member begins with an empty record, and inherits none.
+   */
+  constructor(former: History | undefined, { durableFacts, facts: { resync } }: ReplicaRecord) {
+    const isVouchedFor = (each: Member) => isDone(each, resync) && !resync?.unsaved.includes(each.id);
+    this.records = (former?.records ?? []).filter(isVouchedFor).map((each) => ({ ...each, durable: durableFacts }));
   }
 }
 
@@ -154,8 +159,9 @@ export class InvariantChecker {
   /** Follows a process. Call this before its replica starts. */
   watch(host: LedgerHost, replica: RunningReplica, isAlive: () => boolean): void {
     if (!isAlive()) return;
-    const { node } = replica;
-    const history = this.#histories.get(host.oracle) ?? new History(this.#processes.get(host)?.history);
+    const { node, operations } = replica;
+    const history =
+      this.#histories.get(host.oracle) ?? new History(this.#processes.get(host)?.history, operations.parts.record);
     const process = new Process(host, replica, history, isAlive);
     this.#histories.set(host.oracle, history);
     this.#processes.set(host, process);

@@ -411,7 +411,7 @@ function isPending(order: ResyncOrder | undefined, id: number): boolean {
 }
 
 /** Whether a member's own record has an order, and says that the member has followed it. */
-function isDone({ facts: { resync }, id }: Member, order: ResyncOrder | undefined): boolean {
+export function isDone({ facts: { resync }, id }: Member, order: ResyncOrder | undefined): boolean {
   return resync !== undefined && order !== undefined && rank(resync, order) === 0 && !resync.unsaved.includes(id);
 }
 

@@ -86,6 +86,8 @@ export class Oracle {
   /** The index up to which members may have differed in `Ledger.drift`. */
   #driftedUpTo = 0;
   #disputedUpTo = 0;
+  /** The first index of the present dispute: one member has skipped its command, and another has run it. */
+  #disputedFrom = Number.POSITIVE_INFINITY;
   #drift: number | undefined;
   #times: { readonly first: number; readonly last: number } | undefined;
   readonly #commands = new Map<number, Command>();
@@ -124,13 +126,15 @@ export class Oracle {
   /**
    * Notes that the members agree again.
    * @param view their state; undefined if they have not differed after all
-   * @param mayDrop whether the operator has given up the acknowledged commands that the state lacks
+   * @param mayDrop whether the operator has given up acknowledged commands, from the first disputed one on
    */
   settle(view?: View, mayDrop = false): void {
     const { drift = this.#drift, items = [] } = view ?? {};
     if (this.#state === "disputed") {
       const present = new Set(items);
-      for (const item of this.promised.keys()) if (mayDrop && !present.has(item)) this.promised.delete(item);
+      for (const [index, { item = 0 }] of mayDrop ? this.#commands : [])
+        if (index >= this.#disputedFrom && !present.has(item)) this.promised.delete(item);
+      this.#disputedFrom = Number.POSITIVE_INFINITY;
       if (items.filter((item) => this.#denied.delete(item)).length > 0)
         this.meet("you resync from a member that ran calls which the others had skipped");
       this.#results.clear();
@@ -189,6 +193,8 @@ export class Oracle {
       this.#state = "disputed";
       this.#era++;
     }
+    if (this.#state === "disputed" && first.isSkipped !== own.isSkipped)
+      this.#disputedFrom = Math.min(this.#disputedFrom, index);
     if (this.#state === "disputed" || index <= this.#disputedUpTo) return;
     if (first.text !== text) violate("history", `has ${text}, and it was ${first.text}`);
     if (first.state !== own.state) violate("equal or named", `has ${own.state}, and it was ${first.state}`);
@@ -222,6 +228,13 @@ export class Oracle {
   itemsAt(isWanted: (index: number) => boolean): number[] {
     const items = [...this.#commands].flatMap(([index, { item }]) => (isWanted(index) ? (item ?? []) : []));
     return items.filter((item) => this.#results.has(item));
+  }
+
+  /** The promised items that a member has acknowledged. */
+  promisedBy(id: number): number[] {
+    const items: number[] = [];
+    for (const [item, member] of this.promised) if (member === id) items.push(item);
+    return items;
   }
 
   /**
