@@ -82,6 +82,9 @@ const SERVER_PROBES: readonly string[] = [
 const REPLICA_PROBES: readonly string[] = [
   "bare majorities that served",
   "emptied replicas refused",
+  "backups taken by clients",
+  "backups refused",
+  "silences",
   "mix-ups refused",
   "replicas recovered",
   "replicas recovered with a loss",

@@ -13,6 +13,7 @@ import { findException } from "./availability.js";
 import { Application } from "./clients/application.js";
 import { Callers } from "./clients/callers.js";
 import { CarelessCaller } from "./clients/careless-caller.js";
+import { LastCommands } from "./clients/last-commands.js";
 import { RemoteClient } from "./clients/remote-client.js";
 import type { Defect } from "./faulty-handlers.js";
 import { type Goal, type LedgerContext, LedgerHost, memberOf } from "./host.js";
@@ -123,6 +124,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     if (!hasServed) return undefined;
     const recovery = await super.finish(() => this.operator.pending);
     if (recovery === undefined) return undefined;
+    if (!(await this.#fallSilent())) return undefined;
     const examine = async (host: LedgerHost) => {
       const goal = () => `member ${host.id} serves no calls`;
       this.goals.add(goal);
@@ -172,6 +174,15 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     const driver = findSqliteDriver();
     this.probe(driver === undefined ? "runs of SQLite without a driver, on another store" : "runs of SQLite");
     return driver;
+  }
+
+  /** Runs the bursts of {@link LastCommands}, if the settings ask for them. Returns false if a rule is broken. */
+  async #fallSilent(): Promise<boolean> {
+    const { hasVariedClients, isApplication } = this.settings.replicas;
+    if (hasVariedClients !== true || isApplication !== true) return true;
+    const commands = new LastCommands(this, this.callers, () => this.#findOpenGoal());
+    this.spawn(commands.run(this.fork()));
+    return (await super.finish(() => commands.pending)) !== undefined;
   }
 
   async #writeThrough(host: LedgerHost): Promise<boolean> {

@@ -17,6 +17,8 @@ export interface ReplicaScenario {
   readonly keyBytes?: number;
   /** Whether a caller sends inputs that end up in errors. See clients/careless-caller.ts. */
   readonly hasCarelessCaller?: boolean;
+  /** Whether clients also take backups, read live queries slowly, get HTTP errors, and fall silent at the end. */
+  readonly hasVariedClients?: boolean;
   /** Set if the deployments are bundles: from the cluster's founding on, or from the first deployment. */
   readonly bundles?: "founded" | "adopted" | undefined;
 }
@@ -98,6 +100,8 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
       isApplication: !random.oneIn(4),
       keyBytes: random.pick([2000, 1 << 20, 1 << 20]),
       hasCarelessCaller: random.oneIn(6),
+      // Backups take snapshots, so the other runs have the long replays.
+      hasVariedClients: random.oneIn(2),
       ...(bundles && { bundles }),
     },
   };

@@ -19,6 +19,14 @@ export const OUTBOX_MUTANTS: readonly HostMutant[] = [
     ...FOUND_IN_A_WORLD,
   },
   {
+    name: "outbox-checks-a-promise-for-its-status",
+    rule: "An item is not sent if its send resolves with a failed HTTP response.",
+    file: SLOT,
+    text: "this.#checkResponse(await send(item, { signal, token }))",
+    instead: "await this.#checkResponse(send(item, { signal, token }))",
+    ...FOUND_IN_A_WORLD,
+  },
+  {
     name: "outbox-sends-without-the-lead",
     rule: "The lead is confirmed before an item is sent.",
     file: OUTBOX,

@@ -7,6 +7,8 @@ import {
   recordHostRun,
   runHostWorld,
 } from "../../../sim/host-world/index.js";
+import { emptyLedger } from "../../../sim/host-world/ledger/machine.js";
+import { Oracle } from "../../../sim/host-world/ledger/oracle.js";
 import type { ReplicaScenario } from "../../../sim/host-world/ledger/settings.js";
 import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { longTest } from "../../support/extent.js";
@@ -30,6 +32,27 @@ async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes:
   }
   expect([...missed]).toEqual([]);
 }
+
+/** Runs a seed that a campaign has found with plain clients. Varied clients would lead it to another situation. */
+function runNamedSeed(seed: number) {
+  const { replicas, ...settings } = SWARMS.replicas(seed);
+  return runHostWorld({ ...settings, replicas: replicas && { ...replicas, hasVariedClients: false } });
+}
+
+it("the oracle lets a resync drop only the commands from the first disputed one on", () => {
+  const oracle = new Oracle({ probe() {}, violate: (rule) => expect.fail(rule) });
+  const view = { ...emptyLedger(1), index: 0 };
+  const apply = (index: number, outcome: object) => {
+    const command = { index, name: "append", input: index, outcome, version: 1, context: () => ({ now: 0 }) };
+    oracle.applied({ id: 1, state: "member", view, up: undefined }, command as never, view, 1);
+    oracle.promised.set(index, 1);
+  };
+  oracle.allow("exposed");
+  for (const index of [1, 2, 3]) apply(index, { result: index });
+  apply(2, { error: { name: "CommandSkippedError" } });
+  oracle.settle(view, true);
+  expect([...oracle.promised.keys()]).toEqual([1]);
+});
 
 describe("a world of replicas", () => {
   it.each<[string, Partial<ReplicaScenario>, string[]]>([
@@ -57,6 +80,7 @@ describe("a world of replicas", () => {
     ["bad-release:30", { bundles: "founded" }, ["disputed commands kept", "remedies on one member"]],
     ["kill,drop,partition", { keyBytes: 1000 }, ["batches without a response", "keys refused at their limit"]],
     ["kill,snapshot", { hasCarelessCaller: true }, ["errors of careless callers"]],
+    ["kill,partition", { hasVariedClients: true }, ["backups taken by clients", "backups refused", "silences"]],
     ["split:10", { isAimed: true }, ["disturbed step: a piece of a copy", "disturbance: kill of all"]],
   ])("survives the faults %s with %j", reach);
 
@@ -82,12 +106,12 @@ describe("a world of replicas", () => {
     ["the source of a resync restarts before its snapshot", 242301414],
     ["the operator drops a command in a resync, and then returns to the first source", 242301974],
   ])("reports no broken rule if %s", async (_, seed) => {
-    expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
+    expect((await runNamedSeed(seed)).detail).toBeNull();
   });
 
   longTest("ignores the error of a live query whose process has ended", async ({ skip }) => {
     skip(...WITHOUT_SQLITE);
-    expect((await runHostWorld(SWARMS.replicas(242301501))).detail).toBeNull();
+    expect((await runNamedSeed(242301501)).detail).toBeNull();
   });
 
   it.each([1, 2])("gives the same run for the settings of its trace (seed %i)", async (seed) => {

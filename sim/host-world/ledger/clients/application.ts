@@ -15,6 +15,8 @@ import { mayLoseWrites } from "../settings.js";
 const OUTBOX = { pending: "pending", done: "sent", failed: "failed", concurrency: 3, timeout: 400 };
 /** The ms after which a live query that has failed is opened again. */
 const RELOAD_MS = 500;
+/** The longest pause of a slow reader between two results of a live query, in ms. */
+const SLOW_READ_MS = 200;
 /** The ms within which a member acts on an event. */
 const NOTICE_MS = 5;
 
@@ -48,6 +50,10 @@ export class Application {
     private readonly world: LedgerContext,
     private readonly random: Rng,
   ) {}
+
+  get #isVaried(): boolean {
+    return this.world.settings.replicas.hasVariedClients === true;
+  }
 
   start(host: LedgerHost, replica: RunningReplica, runtime: MemberRuntime): void {
     const { world } = this;
@@ -115,12 +121,17 @@ export class Application {
       return isStale ? `the live query on member ${host.id} has not reached the last value` : undefined;
     });
     for (; !replica.operations.hasStopped; await sleep(runtime, RELOAD_MS)) {
+      let asked = oracle.begin();
       try {
         for await (const items of replica.watch["items"]?.(parity, { timeout: Number.POSITIVE_INFINITY }) ?? []) {
           const { length } = items as number[];
           if (last !== undefined && oracle.counts(last.call) && length < last.length)
             this.#violate(run, "live queries", `shows ${last.length} items, and then ${length}`);
           last = { length, call: oracle.begin([]) };
+          if (isAlive()) oracle.read(asked, host.id, items as number[], parity);
+          if (this.#isVaried) await sleep(runtime, this.random.below(SLOW_READ_MS));
+          // However long the reader has paused, its next result has the commands that its member has acknowledged.
+          asked = oracle.begin(oracle.promisedBy(host.id));
         }
       } catch (error) {
         const { name } = error as Error;
@@ -131,7 +142,7 @@ export class Application {
   }
 
   /** The outbox's `send`. Its receiver refuses some items, and responds to others too late. */
-  async #send(run: Run, id: number, { signal, token }: OutboxContext): Promise<void> {
+  async #send(run: Run, id: number, { signal, token }: OutboxContext): Promise<Response | undefined> {
     const { random, world } = this;
     const { aloneSince = world.milliseconds, host, oracle, runtime, sending } = run;
     const violate = (deed: string) => this.#violate(run, "outbox", `sends item ${id} ${deed}`);
@@ -142,6 +153,7 @@ export class Application {
       violate("twice in one term");
     if ([...sending].filter(({ aborted }) => !aborted).length >= OUTBOX.concurrency) violate("beyond its concurrency");
     if (!run.isAlive() || random.oneIn(6)) throw new Error("the receiver is down");
+    if (this.#isVaried && random.oneIn(12)) return new Response(null, { status: random.pick([404, 500]) });
     const isLate = random.oneIn(12);
     if (!isLate || random.oneIn(2)) this.#accepted.set(id, { run, signal, token });
     sending.add(signal);
@@ -150,6 +162,7 @@ export class Application {
     sending.delete(signal);
     if (!this.#accepted.has(id)) throw new Error("the receiver has not responded");
     world.probe("items of the outbox sent");
+    return undefined;
   }
 
   /** Checks a `send` that the end of a term has aborted: a sound leader's clean stop must wait for it. */

@@ -1,10 +1,13 @@
 /** The calls that a program makes at its own replica. Each must end, and the oracle checks what it is told. */
 
+import { codeOf } from "../../../../host/base/fs-errors.js";
 import { encodeData } from "../../../../host/machine/codec.js";
-import { OutcomeUnknownError, RaftError } from "../../../../host/node/errors.js";
+import { OutcomeUnknownError, RaftError, SnapshotError } from "../../../../host/node/errors.js";
 import type { CommandOptions } from "../../../../host/replica/calls/command-options.js";
+import type { BackupSink } from "../../../../host/replica/operations/operations.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
+import { StorageError } from "../../../../host/traits/storage.js";
 import type { Incarnation } from "../../kernel/incarnation.js";
 import type { Rng } from "../../kernel/rng.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
@@ -43,9 +46,11 @@ export class Callers {
       (host) => (random.oneIn(2) ? this.#watchOnce(host, parity()) : this.readOwn(host)),
     ];
     const evicts = random.oneIn(10);
+    const backsUp = world.settings.replicas.hasVariedClients === true;
     while (isServing()) {
       const host = random.pick(world.hosts.filter(({ up }) => up !== undefined)) as LedgerHost | undefined;
       if (host !== undefined) await this.#bounded(random.pick(actions)(host));
+      if (host !== undefined && backsUp && random.oneIn(20)) world.spawn(this.#backUp(host, random.below(CALL_MS)));
       if (evicts && random.oneIn(50)) this.#evictSessions();
       await world.sleep(1 + random.below(2 * world.settings.thinking));
     }
@@ -73,6 +78,28 @@ export class Callers {
     await this.append(host, this.world.nextItem(), { signal: controller.signal });
   }
 
+  /** Checks that a backup has every command that had run before it began, and stays readable for a slow receiver. */
+  async #backUp(host: LedgerHost, pauseMs: number): Promise<void> {
+    const [{ world }, { id, oracle }] = [this, host];
+    const least = oracle.lastIndex;
+    const sink: BackupSink<void> = async ({ bytes, index }, pieces) => {
+      const violate = (what: string) => world.violate("backups", `member ${id} gives a backup ${what}`);
+      if (index < least) violate(`of index ${index}, although a command had run at index ${least}`);
+      await world.sleep(pauseMs);
+      let length = 0;
+      for await (const piece of pieces) length += piece.length;
+      if (length !== bytes) violate(`of ${length} bytes, and announces ${bytes}`);
+    };
+    const { ending } = await this.#call(host, "a backup", ({ operations }) =>
+      operations.backup(sink).catch((error: unknown) => {
+        // A disk may fail, but it loses no file while its process runs.
+        const isOfDisk = error instanceof StorageError && codeOf(error.cause) !== "ENOENT";
+        throw isOfDisk ? new SnapshotError(error.message) : error;
+      }),
+    );
+    world.probe(ending === "ok" ? "backups taken by clients" : "backups refused");
+  }
+
   /** Appends several items, some of them in one batch. */
   async #appendSeveral(host: LedgerHost, random: Rng): Promise<void> {
     for (let count = 0; count < 4; count++) {
@@ -92,7 +119,7 @@ export class Callers {
   /** Checks that a local query has all items that its member acknowledged, even after a restart without lost writes. */
   readOwn(host: LedgerHost): Promise<Ending> {
     if (host.isUnaware) host.oracle.meet("a member loses its data, and reaches no peer at its next start");
-    const own = [...host.oracle.promised].flatMap(([item, member]) => (member === host.id ? item : []));
+    const own = host.oracle.promisedBy(host.id);
     return this.read(host, undefined, host.isUnaware || mayLoseWrites(this.world.settings) ? [] : own);
   }
 

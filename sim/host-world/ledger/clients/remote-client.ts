@@ -108,6 +108,7 @@ export class RemoteClient {
       this.world.probe("results of live queries");
       oracle.read(call, OUTSIDE, items);
       last = items.length;
+      if (this.world.settings.replicas.hasVariedClients === true) await this.world.sleep(this.random.below(RELOAD_MS));
     }
   }
 }
