@@ -81,12 +81,12 @@ describe("documents", () => {
     },
   );
 
-  it("the guarantees list exactly the limits that the replicas' world excuses", () => {
+  it("the manual lists exactly the limits that the replicas' world excuses", () => {
     const [union = ""] =
       /export type Limit =.*?";$/ms.exec(readFileSync("sim/host-world/ledger/oracle.ts", "utf8")) ?? [];
     const excused = [...union.matchAll(/"(.+?)"/g)].map(([, limit = ""]) => limit.toLowerCase());
-    const [, table = ""] = proseOf(GUARANTEES).split("| case | consequence |");
-    const listed = [...table.matchAll(/^\| (.+?) \|/gm)].map(([, limit = ""]) => limit.toLowerCase());
+    const [section = ""] = /^#+ Documented limits$.*?^#/ms.exec(proseOf("docs/reference/simulators.md")) ?? [];
+    const listed = [...section.matchAll(/^- \[(.+?)\]/gm)].map(([, limit = ""]) => limit.toLowerCase());
     expect(excused).not.toEqual([]);
     expect(listed.sort()).toEqual(excused.sort());
   });

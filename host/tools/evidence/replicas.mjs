@@ -3,7 +3,6 @@
 import { tableOfFailures } from "./first-pass.mjs";
 
 const SIMULATORS = "../reference/simulators.md";
-const GUARANTEES = "../reference/guarantees.md#rare-exceptions-for-replicas";
 const LIMIT = "limit: ";
 
 /**
@@ -45,8 +44,8 @@ export function summarizeReplicas(result) {
     "## Limits",
     `The simulator [leaves some things out](${SIMULATORS}#what-the-simulator-leaves-out). ` +
       (limits.length > 0
-        ? "The runs met these documented limits, which do not count as failures. " +
-          `[Guarantees](${GUARANTEES}) explains each limit and its terms; "you" is the simulated operator.`
+        ? `The runs met these [documented limits](${SIMULATORS}#documented-limits), which do not count as failures. ` +
+          '"You" is the simulated operator.'
         : "No run met a documented limit."),
     limits.length > 0 ? ["| limit | times |", "|---|---|", ...limits].join("\n") : "",
   ];
