@@ -33,6 +33,7 @@ const APART = [
   // A socket that another file has left open could wake a handler up, so `simulate` would wait for ever.
   "tests/sim/simulate/hangs.test.ts",
   // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
+  "tests/host/transport/tls-memory.long.test.ts",
   "tests/host/kv/memory.long.test.ts",
   "tests/host/kv/mvcc/slabs.test.ts",
   "tests/host/kv/reused-memory.long.test.ts",

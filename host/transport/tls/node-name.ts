@@ -3,9 +3,9 @@
  * signs for others decides who may be a node.
  */
 
-import type { X509Certificate } from "node:crypto";
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from "node:tls";
 import type { NodeId } from "../../traits/transport.js";
+import { peerCertificateOf } from "./trust.js";
 
 const PREFIX = "urn:metalraft:node:";
 
@@ -20,21 +20,21 @@ function namedNodes(names: string | undefined): string[] {
   return found.filter((id) => id !== undefined);
 }
 
-/** Why a certificate does not let its holder speak for a node; undefined if it does. */
-export function checkNodeName(certificate: X509Certificate | undefined, id: NodeId): string | undefined {
-  const named = namedNodes(certificate?.subjectAltName);
+/** Why a certificate with these alternative names does not let its holder speak for a node; undefined if it does. */
+export function checkNodeName(names: string | undefined, id: NodeId): string | undefined {
+  const named = namedNodes(names);
   if (named.includes(String(id)) || named.includes("*")) return undefined;
   return named.length === 0 ? `of no node: it lacks the name URI:${nodeName(id)}` : `that of node ${named.join(", ")}`;
 }
 
 /** Whether the other side has shown the certificate of any node. */
 export function isNodeCertificate(socket: TLSSocket): boolean {
-  return namedNodes(socket.getPeerX509Certificate()?.subjectAltName).length > 0;
+  return namedNodes(peerCertificateOf(socket).subjectaltname).length > 0;
 }
 
 /** Why the other side may not speak for a node; undefined if it may. */
 export function verifyNodeId(socket: TLSSocket, id: NodeId): string | undefined {
-  const problem = checkNodeName(socket.getPeerX509Certificate(), id);
+  const problem = checkNodeName(peerCertificateOf(socket).subjectaltname, id);
   return problem === undefined ? undefined : `says it is node ${id}, and its certificate is ${problem}`;
 }
 

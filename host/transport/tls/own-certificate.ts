@@ -19,7 +19,7 @@ const PURPOSES = [
 export function expectOwnCertificate({ ca, cert }: SecureContextOptions, id: NodeId): void {
   const [own, ...between] = certificatesIn(textOf(cert));
   if (own === undefined) throw new TransportError(`node ${id} needs a certificate of its own: give cert and key, too`);
-  const problem = checkNodeName(own, id) ?? checkKeyUsage(own);
+  const problem = checkNodeName(own.subjectAltName, id) ?? checkKeyUsage(own);
   if (problem !== undefined) throw new TransportError(`this is node ${id}, and its certificate is ${problem}`);
   if (ca !== undefined && !isSignedBy(certificatesIn(textOf(ca)), own, between)) {
     throw new TransportError(

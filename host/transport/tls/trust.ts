@@ -1,12 +1,21 @@
 /** The verification of a peer's certificate on an accepted connection. */
 
-import type { TLSSocket } from "node:tls";
+import type { PeerCertificate, TLSSocket } from "node:tls";
 
 /**
  * The reason for a rejection, or "" for a trusted peer. Reading a certificate takes time, and requests ask again and
  * again.
  */
 const known = new WeakMap<TLSSocket, string>();
+
+/**
+ * The fields of the peer's certificate, if it has one. The two ways to an `X509Certificate` are both unsafe:
+ * - In Node 20 and 24, `getPeerX509Certificate()` never frees the issuers that the peer has sent.
+ * - `new X509Certificate(raw)` looks for PEM first, and so reads any certificate that the verified one quotes.
+ */
+export function peerCertificateOf(socket: TLSSocket): Partial<PeerCertificate> {
+  return socket.getPeerCertificate() ?? {};
+}
 
 export function isTrustedPeer(socket: TLSSocket): boolean {
   return verifyPeer(socket) === undefined;
@@ -27,8 +36,8 @@ export function verifyPeer(socket: TLSSocket): string | undefined {
  * that never had a certificate, or whose certificate has expired since.
  */
 function reasonFor(socket: TLSSocket): string {
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return "there is none";
+  const validTo = peerCertificateOf(socket).valid_to;
+  if (validTo === undefined) return "there is none";
   if (!socket.authorized) return String(socket.authorizationError);
-  return Date.parse(certificate.validTo) < Date.now() ? "CERT_HAS_EXPIRED" : "";
+  return Date.parse(validTo) < Date.now() ? "CERT_HAS_EXPIRED" : "";
 }

@@ -4,9 +4,10 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectPlainly } from "node:net";
-import { connect } from "node:tls";
+import { join } from "node:path";
+import { connect, createSecureContext } from "node:tls";
 import { afterEach, expect, it, vi } from "vitest";
-import { makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { issue, makeAuthority } from "../../../host/cli/certs/certificate.js";
 import type { CredentialSource } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";
 import { bytesOf, cleanUp, link, newNode, startNode } from "./peers.js";
@@ -61,6 +62,20 @@ async function errorFor(options: { id?: number; tls?: (own: TestAuthority) => Cr
 it("refuses a certificate of another authority", async () => {
   const error = errorFor({ tls: (own) => afterStart(own.credentials(2), new TestAuthority().unchecked(2, own)) });
   expect(await error).toContain("its certificate is not trusted");
+});
+
+it("refuses a user's certificate that quotes a node's, which `new X509Certificate` would read in its place", async () => {
+  const error = errorFor({
+    tls: (own) => {
+      const { ca, cert } = own.files(2);
+      const signer = createPrivateKey(readFileSync(join(own.directory, "ca-key.pem")));
+      const subject = { name: "ann", days: 1, uris: [`\n${readFileSync(cert)}`] };
+      const { certificate, key } = issue(new X509Certificate(readFileSync(ca)), signer, subject);
+      const options = { ca: readFileSync(ca), cert: certificate, key };
+      return afterStart(own.credentials(2), { current: { options, context: createSecureContext(options) } });
+    },
+  });
+  expect(await error).toContain("its certificate is of no node");
 });
 
 it("refuses a certificate that has expired", async () => {
