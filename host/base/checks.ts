@@ -4,7 +4,7 @@
  */
 
 /** The longest delay that `setTimeout` accepts. A longer one would end at once. */
-const MAX_MS = 0x7fffffff;
+export const MAX_MS = 0x7fffffff;
 const MAX_ID = 0xffffffff;
 
 export function isBytes(value: unknown): value is Uint8Array {

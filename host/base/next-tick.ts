@@ -1,5 +1,7 @@
 /** Runs tasks in a later tick of the event loop, in any JavaScript runtime. */
 
+import { MAX_MS } from "./checks.js";
+
 /** A scheduler that uses a message channel, because browsers delay nested timeouts by 4 ms. */
 function inBrowser(): (task: () => void) => void {
   const tasks: (() => void)[] = [];
@@ -21,10 +23,17 @@ function choose(): (task: () => void) => void {
 export const runInNextTick = choose();
 
 /**
- * Runs a task once, after `ms` ms.
+ * Runs a task once, after `ms` ms. Use it for any computed delay: `setTimeout` ends one above {@link MAX_MS} at once,
+ * and prints a warning for one that is negative or NaN.
  * @returns a function that cancels it
  */
 export function runAfter(ms: number, task: () => void): () => void {
-  const timer = setTimeout(task, ms);
+  if (ms > MAX_MS) {
+    let cancel = runAfter(MAX_MS, () => {
+      cancel = runAfter(ms - MAX_MS, task);
+    });
+    return () => cancel();
+  }
+  const timer = setTimeout(task, Math.max(ms || 0, 0));
   return () => clearTimeout(timer);
 }

@@ -3,6 +3,7 @@
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { runAfter } from "../../base/next-tick.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { Dialer, DialingAgent } from "../../transport/dialer.js";
 import type { SeenAt } from "../../transport/names.js";
@@ -89,10 +90,11 @@ export class HttpMemberClient implements MemberClient {
         if (sent) recall(request.socket);
         request.destroy(reason);
       };
-      const timer = setTimeout(() => giveUp(new Error(`no answer within ${Math.ceil(timeout)} ms`)), timeout);
+      const limit = Math.max(0, Math.ceil(timeout));
+      const cancelTimer = runAfter(limit, () => giveUp(new Error(`no answer within ${limit} ms`)));
       const onEnd = onStart?.(giveUp);
       const settle = (outcome: MemberOutcome) => {
-        clearTimeout(timer);
+        cancelTimer();
         onEnd?.();
         resolve(outcome);
       };

@@ -4,6 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { MAX_MS } from "../../base/checks.js";
 import { TIME_SLICER, type TimeSlicer } from "../../base/time-slicer.js";
 import { type MemberRuntime, PROCESS_RUNTIME } from "../../member/runtime.js";
 
@@ -22,7 +23,7 @@ export interface ServerRuntime extends MemberRuntime {
 export const SYSTEM_RUNTIME: ServerRuntime = {
   ...PROCESS_RUNTIME,
   every: (ms, task) => {
-    const timer = setInterval(task, ms).unref();
+    const timer = setInterval(task, Math.min(ms, MAX_MS)).unref();
     return () => clearInterval(timer);
   },
   randomBytes: (length) => randomBytes(length),

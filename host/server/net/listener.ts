@@ -7,6 +7,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { MemoryBudget } from "../../base/memory-budget.js";
+import { runAfter } from "../../base/next-tick.js";
 import { isInstance } from "../../base/realms.js";
 import { HttpError, type HttpErrorName } from "../../http/http-error.js";
 import type { HttpRequest, RequestHandler } from "../../http/message.js";
@@ -142,9 +143,9 @@ export class ClientListener {
     const endSilent = () => {
       for (const socket of this.#silent) socket.destroy();
     };
-    const timers = [setTimeout(endSilent, SILENCE_MS), setTimeout(() => this.#limiter.clear(), timeoutMs)];
+    const cancels = [runAfter(SILENCE_MS, endSilent), runAfter(timeoutMs, () => this.#limiter.clear())];
     await closed;
-    for (const timer of timers) clearTimeout(timer);
+    for (const cancel of cancels) cancel();
   }
 
   #accept(socket: Socket): void {
