@@ -1,6 +1,6 @@
 /** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
 
-import { accessSync, closeSync, constants, openSync } from "node:fs";
+import { accessSync, closeSync, constants, existsSync, mkdtempSync, openSync, rmdirSync } from "node:fs";
 import { codeOf, describeFileError } from "../../base/fs-errors.js";
 import type { Machine } from "../../machine/machine.js";
 import { lockDirectory } from "../../member/directory/lock.js";
@@ -65,19 +65,25 @@ export async function openDataDirectory(
 
 /** SQLite silently opens a read-only database, so only the first command would fail, without naming the file. */
 export function expectWritableDatabase(directory: string): void {
-  for (const file of ["", "-wal", "-shm"].map((suffix) => `${directory}/machine/state.db${suffix}`)) {
-    if (!denialOf(() => accessSync(file, constants.W_OK))) continue;
-    // `access` ignores the capabilities of a process. It comes first because closing a file drops SQLite's locks on it.
-    const denial = denialOf(() => closeSync(openSync(file, "r+")));
-    if (denial) throw new StorageError(describeFileError("write", file, denial), file);
-  }
+  const database = `${directory}/machine/state.db`;
+  if (!existsSync(database)) return;
+  for (const file of [database, `${database}-wal`, `${database}-shm`])
+    expectWritable(file, () => closeSync(openSync(file, "r+")));
+  expectWritable(`${directory}/machine`, () => rmdirSync(mkdtempSync(database)));
 }
 
-/** The error of an operation on a file, if the system forbids it. */
-function denialOf(operation: () => void): unknown {
+/**
+ * @param probe confirms a refusal, because `access` ignores the capabilities of a process. It runs only then, because
+ * closing a file drops SQLite's locks on it
+ */
+function expectWritable(path: string, probe: () => void): void {
   try {
-    return operation();
-  } catch (error) {
-    return ["EACCES", "EPERM", "EROFS"].includes(codeOf(error) ?? "") ? error : undefined;
+    accessSync(path, constants.W_OK);
+  } catch {
+    try {
+      probe();
+    } catch (error) {
+      if (codeOf(error) !== "ENOENT") throw new StorageError(describeFileError("write", path, error), path);
+    }
   }
 }

@@ -14,7 +14,7 @@ const PROGRAM = `
   const machine = defineDurableMachine({ name: "a", ...store, snapshot: () => [], restore() {}, commands: { a() {} } });
   console.log(await startReplica(machine, { data: "data" }).then((replica) => replica.stop(), String) ?? "started");`;
 
-it.skipIf(process.platform === "win32")("the start names each file of the database that is read-only", ({ skip }) => {
+it.skipIf(process.platform === "win32")("the start names each read-only part of the database", ({ skip }) => {
   const cwd = makeProject();
   chmodSync(cwd, 0o777);
   writeFileSync(join(cwd, "main.js"), PROGRAM);
@@ -27,4 +27,8 @@ it.skipIf(process.platform === "win32")("the start names each file of the databa
     expect(run("main.js").stdout).toContain(`machine/${name}: permission denied (EACCES). Give this user`);
     chmodSync(file, 0o666);
   }
+  chmodSync(join(cwd, "data/machine"), 0o555);
+  const { stdout } = run("main.js");
+  chmodSync(join(cwd, "data/machine"), 0o777);
+  expect(stdout).toContain("data/machine: permission denied");
 });
