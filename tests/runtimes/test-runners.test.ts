@@ -7,7 +7,7 @@ import { Reader } from "../e2e/guide/reader.js";
 import { ROOT } from "../support/processes/example.js";
 
 const installed = (name: string) => join(RUNTIMES_DIRECTORY, "node_modules", name);
-const JEST_CONFIG = JSON.stringify({ transform: {}, testTimeout: 120_000, watchman: false });
+const JEST_CONFIG = JSON.stringify({ forceExit: true, transform: {}, testTimeout: 120_000, watchman: false });
 const JEST = `node --experimental-vm-modules "${installed("jest/bin/jest.js")}" --runInBand --config '${JEST_CONFIG}'`;
 const VITEST = `node "${join(ROOT, "node_modules/vitest/vitest.mjs")}" run --globals --testTimeout 120000 --pool`;
 

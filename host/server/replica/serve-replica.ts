@@ -45,6 +45,6 @@ export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends stri
     checkLiveness: () => (replica.operations.hasStopped ? replica.unreadyReason : undefined),
     observe: (signal) => observeReplica(replica, signal),
   };
-  // The port's requests inherit the async context in which it begins to listen.
+  // On Bun, the port's requests inherit the async context in which it begins to listen.
   return SHARED_CONTEXT.runInAsyncScope(() => servePort(target, options));
 }
