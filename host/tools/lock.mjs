@@ -10,6 +10,7 @@
 import { mkdirSync, readdirSync, statSync, unlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { progress, ROOT } from "./process.mjs";
 
 const PREFIX = "turn.";
@@ -99,12 +100,4 @@ function touch(file) {
   } catch {
     // Somebody emptied the directory: there is nothing left to hold.
   }
-}
-
-/**
- * @param {number} ms
- * @returns {Promise<void>}
- */
-function pause(ms) {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

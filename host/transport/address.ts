@@ -14,7 +14,7 @@ export interface SocketAddress {
 
 /** Longest possible host name (RFC 1035, 2.3.4). */
 const MAX_HOST_LENGTH = 253;
-const MAX_PORT = 65535;
+export const MAX_PORT = 65535;
 /** A host, either in brackets or with the characters allowed in names, then a colon and the digits of the port. */
 const ADDRESS = /^(?:\[([^[\]]+)\]|([\w.-]+)):(\d{1,5})$/;
 

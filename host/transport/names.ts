@@ -14,6 +14,7 @@
 import type { LookupAddress } from "node:dns";
 import { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { codeOf } from "../base/fs-errors.js";
 import { candidatesOf, hostsAddresses, readSearch, type Search } from "./names-files.js";
 import { type SystemLookup, SystemResolver } from "./system-resolver.js";
@@ -193,14 +194,10 @@ async function askFamilies(resolver: Resolver, name: string): Promise<readonly L
     }
   });
   await Promise.race(families);
-  if (found.length > 0) await Promise.race([Promise.all(families), pause(OTHER_FAMILY_MS)]);
+  if (found.length > 0) await Promise.race([Promise.all(families), delay(OTHER_FAMILY_MS, undefined, { ref: false })]);
   else await Promise.all(families);
   if (found.length > 0) return found.sort((one, other) => one.family - other.family);
   return problems.find((code) => !isMissing(code)) ?? "ENOTFOUND";
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms).unref());
 }
 
 /** Whether a name server has said that the name does not exist, or has no address. */

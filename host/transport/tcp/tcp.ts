@@ -14,7 +14,7 @@ import type { SecureContextOptions, TLSSocket } from "node:tls";
 import { expectObject, kindOfSecret } from "../../base/checks.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
-import { formatAddress, parseAddress } from "../address.js";
+import { formatAddress, MAX_PORT, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
 import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
@@ -53,7 +53,6 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
 }
 
 const MAX_NODE_ID = 0xffffffff;
-const MAX_PORT = 65535;
 const OPTIONS = [
   "id",
   "cluster",

@@ -4,6 +4,7 @@ import { kindOfSecret } from "../../base/checks.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
+import { MAX_PORT } from "../address.js";
 import { checkSocket } from "../check-socket.js";
 import type { Notice } from "../notice.js";
 import type { KeySource } from "./aead/keys.js";
@@ -108,7 +109,6 @@ export type UdpLimits = Required<
 >;
 
 const MAX_NODE_ID = 0xffffffff;
-const MAX_PORT = 65535;
 const DEFAULTS = {
   maxMessageBytes: MAX_UDP_MESSAGE_BYTES,
   maxQueueBytes: 1 << 20,
