@@ -211,8 +211,9 @@ export class LogRecord {
 
   /** Continues the record from the log that was found on the disk. */
   adopt(recovered: Recovered): void {
-    this.isRepaired = false;
+    // First, because it reads the disk, which may fail.
     this.#base = LogImage.of(recovered);
+    this.isRepaired = false;
     this.#writes = [];
     this.#durable = 0;
     this.#sequence = 0;

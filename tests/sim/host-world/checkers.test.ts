@@ -256,3 +256,11 @@ describe("the checkers notice", () => {
     expect(await brokenBy({ steps: 3000, chaos: 60, ...settings, sabotage })).toBe(rule);
   });
 });
+
+it("the record of a log remembers a repair if the disk fails while it reads the repaired log", () => {
+  const record = Object.assign(new LogRecord(), { isRepaired: true });
+  const entries = { [Symbol.iterator]: () => expect.fail("EIO") };
+  const recovered = { hardState: { term: 1, vote: 0 }, compacted: 1, lastIndex: 2, entries };
+  expect(() => record.adopt(recovered as never)).toThrow("EIO");
+  expect(record.isRepaired).toBe(true);
+});
