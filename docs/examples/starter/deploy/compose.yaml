@@ -22,13 +22,19 @@ x-settings: &settings
 x-member: &member
   build: { context: .., dockerfile: deploy/Dockerfile }
   # Further settings, such as WEBHOOK, and a login's SECRET and PUBLIC_URL.
-  # Put each value in single quotes, or Compose takes a $ in it for a variable.
+  # Put each value in single quotes, or Compose interpolates any $ in it.
   env_file: [{ path: .env, required: false }]
   init: true
   restart: unless-stopped
   stop_grace_period: 20s
   healthcheck:
-    test: [CMD, node, -e, "fetch('http://127.0.0.1:8201/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+    test:
+      - CMD
+      - env
+      - no_proxy=127.0.0.1
+      - node
+      - -e
+      - "fetch('http://127.0.0.1:8201/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"
     interval: 5s
     start_period: 60s
 

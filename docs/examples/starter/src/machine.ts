@@ -19,7 +19,7 @@ export const freeSeats = (db: Database) =>
   SEATS - Number(db.prepare("SELECT total(seats) FROM bookings").pluck().get());
 
 export const machine = defineDurableMachine({
-  name: "app", // Data directories and backups belong to this name.
+  name: "app", // Data directories and backups are tied to this name.
   ...sqliteStore((file) => new Sqlite(file)),
   atomic: true, // A command that throws changes nothing.
   strict: true, // The members compare their schemas and rows.
@@ -45,7 +45,7 @@ export const machine = defineDurableMachine({
     },
     sent: (db, { id }) => void db.prepare("DELETE FROM outbox WHERE id = ?").run(id),
     notSent(db, { id, error }, { now }) {
-      // The pause doubles, from a second to about four minutes. Only an operator gives a message up.
+      // Exponential backoff, from 1 s to about 4 minutes. A message is retried until an operator drops it.
       const changes = "due = ? + (1000 << min(attempts, 8)), attempts = attempts + 1, error = ?";
       db.prepare(`UPDATE outbox SET ${changes} WHERE id = ?`).run(now, error, id);
     },

@@ -1,8 +1,8 @@
 // A member that is cut off from the others would keep visitors waiting, although another member could serve them.
 
 /**
- * Returns a function that gives the current signal, which is aborted once the member has not been ready for a second.
- * That is enough for an ordinary election, so visitors wait for a new leader.
+ * Returns a getter for an AbortSignal that fires once the member has been unready for a second. A normal election is
+ * shorter, so requests wait for the new leader instead of failing.
  */
 export function watchReadiness(replica: { readonly isReady: boolean }) {
   let controller = new AbortController();

@@ -18,7 +18,7 @@ const replica = await startReplica(machine, {
     if (settings.production || !isRoutine) log(`${kind}: ${withVariables(message.replace(/^member \d+: /, ""))}`);
   },
 }).catch((error: unknown) => {
-  // The data directory expects other members than the settings name. A stack trace would not help with that.
+  // The members in the data directory differ from those in the settings. A stack trace would not help with that.
   if (!(error instanceof RangeError && /a cluster of|has begun to join/.test(error.message))) throw error;
   console.error(`${withVariables(error.message)}.`);
   console.error("Each member needs its own ID and DATA. Without MEMBERS, it also needs its own ADDRESS.");
@@ -48,15 +48,15 @@ const handler = callHandler(replica, {
   authorize: (_request) => true,
 });
 const app = express();
-// A stop waits for your own routes. It does not wait for calls and live queries, which move to another member.
+// Shutdown waits for requests to your own routes. MetalRaft's calls and live queries fail over to another member.
 const inFlight = new Set<express.Response>();
 app.use((request, response, next) => {
   if (!request.path.startsWith("/api/v1/")) inFlight.add(response);
   response.once("close", () => inFlight.delete(response));
   next();
 });
-// After this response, nginx or the page tries another member. Put your own routes that use the replica below /api.
-// Local queries need no majority, so they pass. Live queries share one stream, which is refused as a whole.
+// Responds with 503 while this member is not ready, so that nginx or the page tries another. Put your own routes that
+// use the replica below /api. Local queries need no quorum, and pass. Live queries share a stream, so none pass.
 const unready = watchReadiness(replica);
 app.use("/api", (request, response, next) => {
   if (!unready().aborted || request.query.consistency === "local") return next();
@@ -67,13 +67,13 @@ app.use(express.static(settings.page));
 const server = app.listen(settings.http);
 await once(server, "listening");
 
-// Probes, metrics and administration have a private port. Beyond localhost, administration needs ADMIN_TOKEN.
+// Probes, metrics and administration have a private port. Unless it is on localhost, administration needs ADMIN_TOKEN.
 const { adminToken, listen } = settings.admin;
 const hasAdministrators = adminToken !== undefined || /^(127\.|localhost:|\[::1])/.test(listen);
 const adminOptions = {
   ...settings.admin,
   calls: hasAdministrators && (["waitingMessages", "retryMessages", "dropMessage"] as const),
-  token: adminToken && crypto.randomUUID(), // Nobody knows this token, so these calls need ADMIN_TOKEN too.
+  token: adminToken && crypto.randomUUID(), // Never shared, so only ADMIN_TOKEN can make these calls.
 };
 const admin = settings.development ? undefined : await serveReplica(replica, adminOptions);
 

@@ -1,6 +1,9 @@
 // The server's settings come from its environment. README.md lists the variables.
 
-/** An empty variable counts as unset. For these, that would silently select other data or turn off encryption. */
+/**
+ * An empty variable normally counts as unset. These must not be empty, because that would silently select other data or
+ * turn off encryption.
+ */
 const NEVER_EMPTY = ["DATA", "MEMBERS", "TLS"];
 
 /** Reads a variable without the quotes and spaces around it, which Docker's environment files keep. */
@@ -36,7 +39,7 @@ if (WEBHOOK && !(URL.canParse(WEBHOOK) && /^https?:\/\/[^@/]+(\/|$)/.test(WEBHOO
   throw new Error("WEBHOOK must be an http or https URL without a password: send credentials as a header in server.ts");
 const development = process.argv.includes("--development");
 
-/** MetalRaft's messages advise options of startReplica, such as `join: "host:port"`. Here, those are variables. */
+/** Rewrites the options in MetalRaft's messages, such as `join: "host:port"`, as this app's environment variables. */
 export function withVariables(message: string): string {
   return message.replace(/\b(address|join): "([^"]*)"/g, (_, name: string, value) => `${name.toUpperCase()}=${value}`);
 }
