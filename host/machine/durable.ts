@@ -115,7 +115,7 @@ function expandMigrations<Store, C, Q>(given: DurableDefinition<Store, C, Q>) {
   if (given?.migrations === undefined) return { definition: given };
   const what = `machine "${given.name}"`;
   if (!Reflect.has(given, ISOLATION))
-    throw new TypeError(`migrations of ${what} needs sqliteStore: with another store, give version and migrate`);
+    throw new TypeError(`${what}: "migrations" needs sqliteStore; with another store, use "version" and "migrate"`);
   for (const field of ["version", "initial", "migrate"] as const)
     if (given[field] !== undefined) throw new TypeError(`migrations of ${what} replaces ${field}: leave ${field} out`);
   const migrations = parseMigrations(what, given.migrations);

@@ -44,8 +44,8 @@ export class HeapMonitor {
       message:
         `the next start may run out of memory: the snapshot has ${mebibytes(snapshotBytes)} MiB and takes about ${mebibytes(bytes)} MiB ` +
         `of heap when it is loaded, and the heap's limit is ${mebibytes(limit)} MiB. Start all members with ` +
-        `--max-old-space-size=${mebibytes((2 * bytes) / STATE_SHARE)}, or make the state smaller: a text that it holds in many places is ` +
-        "loaded once for each",
+        `--max-old-space-size=${mebibytes((2 * bytes) / STATE_SHARE)}, or make the state smaller. ` +
+        "A string that occurs in many places is loaded as that many copies",
     });
   }
 }

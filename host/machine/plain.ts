@@ -160,7 +160,9 @@ class PlainStore<State> implements StateStore<State> {
     const { state, subject, slicer } = this;
     const shared = await slicer.finish(checkState(state, subject));
     if (shared.size > 0 && !mayShare)
-      throw new Error("its state holds an object twice, and a member still runs metalraft 0.2.0");
+      throw new Error(
+        "its state has several references to one object, so it cannot be compared while a member runs metalraft 0.2.0",
+      );
     const frames: Uint8Array[] = [];
     for (const frame of encodeState(state, shared, !mayShare)) {
       frames.push(frame);

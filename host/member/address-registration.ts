@@ -106,7 +106,8 @@ export class AddressRegistration {
     }
     const { leader } = node.status;
     const { index, members, pending } = node.configuration();
-    if (leader === 0 || pending || members.length === 0) throw new Error("the members are not settled");
+    if (leader === 0 || pending || members.length === 0)
+      throw new Error("the membership is not final yet: there is no leader, or a change is pending");
     return {
       index,
       address: this.#addressOf(from),

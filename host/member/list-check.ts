@@ -80,7 +80,7 @@ export class ListCheck {
     const { node, record } = this.context;
     if (node.roles(peer) !== 0 || !record.facts.toleratedMembers?.includes(peer)) return;
     this.options.onFailure(
-      new RangeError(`member ${peer} runs a second cluster: ${this.#describe(idsOf(node.members()))}`),
+      new RangeError(`member ${peer} belongs to a second cluster: ${this.#describe(idsOf(node.members()))}`),
     );
   }
 
@@ -95,8 +95,9 @@ export class ListCheck {
   #describe(actual: readonly NodeId[]): string {
     return (
       `member ${this.context.id} has the data of a cluster whose members are ${actual.join(", ")}, and is started with the members ` +
-      `${idsOf(this.options.listed).join(", ")}. The list changes no cluster: give the former one, and start each new member ` +
-      "with join (serve --join) and an empty directory. Among boards, start it without members, and add it on the leader"
+      `${idsOf(this.options.listed).join(", ")}. Editing the list does not change the membership: ` +
+      "restore the previous list, and start each new member with join (serve --join) and an empty directory. " +
+      'In a cluster of boards, start a new member without "members", and add it on the leader'
     );
   }
 }

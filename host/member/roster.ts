@@ -72,7 +72,7 @@ const REFUSED_RESTORE_HINT =
   "The option restore has filled its directory from a backup, and the member stays out until that directory is " +
   `emptied. To go back to the backup, and lose all later commands, ${RESTORE_HINT}`;
 
-/** Thrown when a member starts under an id that is in use, without the data that the id had. */
+/** Thrown when a member starts with the id of an existing member, but without that member's data. */
 export class LostDataError extends Error {
   override readonly name = "LostDataError";
   constructor(id: NodeId, evidence: string, isRestoring = false) {
@@ -242,7 +242,7 @@ export class Roster<Program> {
     const { id, record, signal } = this.#context;
     this.#admission.refuse();
     if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
-    throw new LostDataError(id, `member ${peer} knows it with other data`, this.isRestoring);
+    throw new LostDataError(id, `member ${peer} knows this id with a different data directory`, this.isRestoring);
   }
 
   async #noteLog(): Promise<void> {

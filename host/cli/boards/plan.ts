@@ -151,7 +151,7 @@ function expectKey(file: string, machine: string | undefined): void {
 async function expectPorts(directory: string, { boards, server }: BoardsPlan, httpPort?: number): Promise<void> {
   if (httpPort !== undefined && httpPort !== server.http) {
     throw new UsageError(
-      `the boards in ${directory} know port ${server.http}: leave out --http-port, or give another --data`,
+      `the boards in ${directory} were set up with HTTP port ${server.http}: omit --http-port, or use another --data`,
     );
   }
   for (const { port: used } of [...boards, server]) await expectFree(used, await isUdpFree(LOOPBACK, used));

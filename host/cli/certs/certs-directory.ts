@@ -183,7 +183,7 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
 function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: number): void {
   const left = Date.parse(validTo) - Date.now();
   const hint = `move ${file} away and repeat this command, which renews the authority with the same key. Then give the new file to all nodes and clients`;
-  if (left <= 0) throw new UsageError(`the authority in ${file} expired on ${validTo}: ${hint}`);
+  if (left <= 0) throw new UsageError(`the CA certificate ${file} expired on ${validTo}: ${hint}`);
   if (Math.ceil(left / DAY_MS) < days)
     tell(`these certificates end with their authority, on ${validTo}. Before that, ${hint}`);
 }

@@ -38,9 +38,6 @@ export async function transact(
     return await client.json(responseSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
   } catch (error) {
     if (!(error instanceof UsageError) || !FIRST_RELEASE.test(error.message)) throw error;
-    throw new UsageError(
-      "the node that answers is of an earlier release, which cannot do this: upgrade it",
-      EARLIER_RELEASE,
-    );
+    throw new UsageError("the node runs an older release that does not support this: upgrade it", EARLIER_RELEASE);
   }
 }

@@ -67,7 +67,7 @@ function planMember({ http, id, listen }: ServeAddressFlags, members: readonly M
   }
   const service = http ?? (own.http === undefined ? undefined : parseAddress(own.http));
   if (service === undefined)
-    throw new UsageError(`node ${id} is this one, which is not a board: give it ,http=host:port`);
+    throw new UsageError(`--member ${id} is this server, so it needs an HTTP address: append ",http=host:port"`);
   return { origin: "first", members, join: [], listen: listen ?? parseAddress(own.raft), http: service };
 }
 

@@ -52,7 +52,7 @@ export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): P
   const warnings = [
     ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, codeOf(path), isComputed)]),
     ...(await checkReads(esbuild, built, own).catch((error) => [
-      { subject: "parser", message: `the search for clocks and random numbers has failed: ${reasonOf(error)}` },
+      { subject: "parser", message: `could not scan the code for clocks and random numbers: ${reasonOf(error)}` },
     ])),
     ...included
       .filter((file) => /\.sql$/i.test(file))

@@ -87,7 +87,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     const first = new Connection(connect(NO_FILE));
     try {
       if (selectValue(first.raw, "SELECT file FROM pragma_database_list WHERE seq = 0") !== NO_FILE)
-        throw new Error("the function of sqliteStore has opened a file of its own choice");
+        throw new Error("the callback of sqliteStore must open the file that it is given, but it opened another");
       const writer = first.openSibling(() => connect(NO_FILE));
       writer.raw.exec("PRAGMA journal_mode = MEMORY");
       addIndexTable(writer.db, false);

@@ -113,8 +113,8 @@ export function readNodeRecord(
     if (!/crc32c|clusterVersion/.test(text) && hasLog(directory, fileSystem)) return undefined;
     const reason = reasonOf(error);
     throw new UsageError(
-      `${file} cannot be read (${reason}). It holds {"cluster": "0x...", "id": ..., "origin": "first" or "joined"}: ` +
-        "write it again",
+      `${file} cannot be read (${reason}). ` +
+        'Recreate it in the form {"cluster": "0x...", "id": ..., "origin": "first" or "joined"}',
     );
   }
 }
@@ -168,7 +168,7 @@ export class UnfinishedDirectoryError extends UsageError {}
 
 function refuseUnfinished(directory: string, command: string): never {
   throw new UnfinishedDirectoryError(
-    `${directory} is what an interrupted ${command} left: empty the directory, and give that command again`,
+    `${directory} was left incomplete by an interrupted ${command}: empty the directory, and run that command again`,
   );
 }
 

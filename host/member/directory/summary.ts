@@ -35,7 +35,10 @@ export interface RecordSummary {
 export function summarizeRecord(directory: string, fileSystem: FileSystem): RecordSummary {
   const [kind = "node"] = kindsIn(directory, fileSystem);
   if (kind === "groups")
-    throw new StorageError(`${directory} holds the shared log of a host of groups: open it with GroupHost`, directory);
+    throw new StorageError(
+      `${directory} holds the shared log of several Raft groups: open it with GroupHost`,
+      directory,
+    );
   const { cluster = 0n, id = 0, members = [] } = ownerIn(new OwnerFile(directory, fileSystem)) ?? {};
   const common = { kind, id, machine: "", cluster, identity: NO_IDENTITY, hasLeft: false, initialMembers: members };
   try {

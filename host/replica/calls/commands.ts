@@ -72,7 +72,9 @@ export class CommandEncoder {
     const pack = (result: unknown) => {
       const encoded = delivery.pack(result, estimate);
       if (encoded !== undefined) return encoded;
-      throw new OutcomeUnknownError(`${subject} has taken effect, but this member has no memory for its result`);
+      throw new OutcomeUnknownError(
+        `${subject} has taken effect, but this member has no memory left to return its result`,
+      );
     };
     const room = delivery.reserve(estimate);
     if (room === true) return this.submitter.submit(name, entry, options, mayWait(options), pack);

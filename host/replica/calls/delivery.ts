@@ -73,5 +73,7 @@ export class Delivery {
 }
 
 export function noRoomError(subject: string): OverloadedError {
-  return new OverloadedError(`the results that wait to be sent leave no memory for that of ${subject}: try again`);
+  return new OverloadedError(
+    `no memory is left for the result of ${subject}, because too many results are waiting to be sent: try again`,
+  );
 }

@@ -49,17 +49,22 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly id?: NodeId | undefined;
   /** The directory for the log and the snapshots; created if necessary. Without it, the replica lives in memory. */
   readonly data?: string | undefined;
-  /** The addresses, as "host:port", of the members that the cluster starts with, by id. The same ids at each start; addresses may change. Without this and
-   * `join`, the replica is alone. */
+  /**
+   * The initial members, as "host:port" by id. Pass the same ids at every start; addresses may change. With neither
+   * this option nor `join`, the replica runs alone.
+   */
   readonly members?: Readonly<Record<NodeId, string>> | undefined;
   /**
-   * The directory that `metalraft bundle` has built from this machine. The replica then runs only bundles, and each command with the one that
-   * was active at its index, so a release is a rolling restart. With `development`, it is ignored.
+   * The directory that `metalraft bundle` built from this machine. The replica then runs only bundles, and each command
+   * with the bundle that was active at its log index. So new code deploys by a rolling restart. Ignored with
+   * `development`.
    */
   readonly bundle?: string | undefined;
   /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
   readonly join?: string | Member | undefined;
-  /** The file of a backup, with which a new cluster begins. Give the same one to all of `members`. At later starts it does nothing. */
+  /**
+   * A backup file to initialize a new cluster from. Pass the same file to all initial members. Ignored on later starts.
+   */
   readonly restore?: string | undefined;
   /** Without `members`: the address at which other members reach this one. With `join`, the default is a free port, which the replica keeps. */
   readonly address?: string | undefined;
@@ -67,16 +72,16 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly listen?: string | undefined;
   /** TLS between the members: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
   readonly tls?: string | CredentialFiles<Pem> | CredentialSource | undefined;
-  /** Connects replicas within one process, in place of TCP. Their addresses are then any distinct texts. */
+  /** Connects replicas within one process, instead of over TCP. Their addresses can then be any unique strings. */
   readonly network?: MemoryNetwork | undefined;
-  /** Makes another transport, in place of TCP. */
+  /** Creates a custom transport to use instead of TCP. */
   readonly transport?: ((node: { readonly id: NodeId; readonly cluster: bigint }) => Transport) | undefined;
   /**
-   * The ms for which the start waits while another process has the data directory, as under `pm2 reload`. Default 0. A
-   * process in another container or on another host is always awaited for a minute.
+   * How long to wait at startup, in ms, if another process has locked the data directory, as under `pm2 reload`.
+   * Default 0. A process in another container or on another host is always awaited for a minute.
    */
   readonly lockTimeout?: number | undefined;
-  /** A listener of "notice" that also hears those of the start. */
+  /** A "notice" listener that also receives the notices emitted during startup. */
   readonly onNotice?: ((notice: ReplicaNotice) => void) | undefined;
 }
 
@@ -305,7 +310,8 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
   } else if (join !== undefined) expectText("join", join);
   if (members !== undefined && join !== undefined) {
     throw new TypeError(
-      "members creates a cluster, and join enters one: give only one of them. With join, address is this member's",
+      'the option "members" creates a cluster, and "join" enters an existing one: set only one of them. ' +
+        `With "join", put this member's own address in "address"`,
     );
   }
   if (options.replaces !== undefined) {

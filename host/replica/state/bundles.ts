@@ -37,6 +37,7 @@ export function foundingError(bundle: string, cause: unknown): Error {
 
 export function bundleNeededError(): Error {
   return new Error(
-    "the cluster runs bundles, and this member was started without one: build it with metalraft bundle, and give the option bundle",
+    "the cluster runs bundles, and this member was started without one: " +
+      'build one with metalraft bundle, and set the "bundle" option',
   );
 }

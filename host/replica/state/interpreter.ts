@@ -583,8 +583,8 @@ export class Interpreter {
   #takesFirstState({ firstState }: Activation, index: number): boolean {
     if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.V0_3) {
       throw new Error(
-        "the cluster was created without the existing database in machine/. Move the database away, " +
-          "or create the cluster again with empty directories, and start this member first",
+        "this member has an existing database in machine/, but the cluster was created without it. Either move the " +
+          "database away, or create the cluster again with empty directories and start this member first",
       );
     }
     if (firstState !== undefined && (firstState !== this.#options.id || !this.hasFirstState))

@@ -82,6 +82,6 @@ test("a directory whose restoration was interrupted is not started", async () =>
   const data = cluster.directory;
   writeFileSync(join(data, "node.json"), '{"unfinished": "metalraft restore"}\n');
   const { code, stderr } = await runCli(["serve", "--data", data]);
-  expect(stderr).toContain("is what an interrupted metalraft restore left: empty the directory");
+  expect(stderr).toContain("was left incomplete by an interrupted metalraft restore: empty the directory");
   expect(code).toBe(1);
 });

@@ -22,7 +22,7 @@ test("a key can be set, and what the node cannot do is refused in words", async 
   expect(requests).toEqual(["POST /v1/txn", "PUT /v1/kv/a"]);
   for (const condition of [["--if-revision", "3"], ["--if-absent"]]) {
     const refused = await runCli([...put, ...condition]);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("is of an earlier release") });
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("runs an older release") });
   }
   expect(requests.slice(2)).toEqual(["POST /v1/txn", "POST /v1/txn"]);
 });

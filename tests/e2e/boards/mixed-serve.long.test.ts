@@ -201,7 +201,7 @@ describe("serve --transport udp", () => {
   it.each([
     ["node 2 is a board, which speaks UDP: give --transport udp", [...server, "--member", "2=127.0.0.1:3,board"]],
     ["too small for a configuration of 5 members", ["--transport", "udp", ...server, "--max-datagram", "100"]],
-    ["node 1 is this one, which is not a board", ["--transport", "udp", "--member", "1=127.0.0.1:1,board"]],
+    ["--member 1 is this server", ["--transport", "udp", "--member", "1=127.0.0.1:1,board"]],
     ["Choose one of tcp, udp", ["--transport", "quic", ...server]],
     ["--join needs the HTTP address of a member", ["--listen", "127.0.0.1:1", "--http", "127.0.0.1:2", "--join"]],
   ])("says: %s", async (message, flags) => {

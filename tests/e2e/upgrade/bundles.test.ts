@@ -48,6 +48,6 @@ test.each(CASES)(
     await add();
     for (const replica of running.values()) expect(await replica.queries["all"]?.()).toBe("a,a,a,a,a,a,a,b");
     expect(notices.join("\n")).not.toMatch(/differ|corrupt|state-needed/);
-    await expect(restart(3, present, b.machine)).rejects.toThrow("give the option bundle");
+    await expect(restart(3, present, b.machine)).rejects.toThrow('set the "bundle" option');
   },
 );

@@ -29,7 +29,7 @@ test("a list that grows from one to three is refused; an earlier release's direc
   for (const id of [2, 3]) cluster.startNode(id);
   await put(2);
   expect(await cluster.startNode(1).ended).toMatchObject({ code: 1 });
-  expect(log()).toContain("runs a second cluster");
+  expect(log()).toContain("belongs to a second cluster");
 });
 
 test("new addresses in the list of members are recorded, also after a snapshot", async () => {

@@ -95,7 +95,7 @@ describe("a member that lost its data", () => {
     await cluster.settle(Promise.all((await cluster.startAll(journal)).map((replica) => replica.stop())));
     cluster.disks.delete(3);
     await cluster.start(journal, 1);
-    await expect(cluster.start(journal, 3)).rejects.toThrow("member 1 knows it with other data");
+    await expect(cluster.start(journal, 3)).rejects.toThrow("member 1 knows this id with a different data directory");
   });
 
   it("takes no part until another member is up, and is refused then", async () => {

@@ -30,7 +30,8 @@ export type Migrations = readonly Migration[];
 
 /** Checks the option `migrations`, and computes the digest of each script. Throws a TypeError for a bad list. */
 export function parseMigrations(what: string, list: unknown): Required<Migration>[] {
-  if (!Array.isArray(list)) throw new TypeError(`migrations of ${what} is ${kindOf(list)}: give a list of SQL texts`);
+  if (!Array.isArray(list))
+    throw new TypeError(`${what}: "migrations" must be an array of SQL strings, but is ${kindOf(list)}`);
   if (list.length === 0) throw new TypeError(`migrations of ${what} is empty: give the SQL that creates the tables`);
   return Array.from(list, (sql: string, at) => {
     expectText(`migration ${at + 1} of ${what}`, sql);

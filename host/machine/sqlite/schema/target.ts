@@ -32,7 +32,7 @@ export class Target {
       if (!isKept) return;
       // This syncs the file, and leaves nothing in SQLite's log, which is not renamed.
       const isBusy = selectNumber(this.file.writer.raw, "PRAGMA main.wal_checkpoint(TRUNCATE)") !== 0;
-      if (isBusy) throw new Error(`another program reads ${copy}: close that program`);
+      if (isBusy) throw new Error(`another program is reading ${copy}: close that program`);
       await this.file.close();
       await replacing(path, () => installNew(path));
     } finally {

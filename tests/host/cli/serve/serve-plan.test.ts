@@ -130,7 +130,7 @@ describe("a directory", () => {
   test("with a file that cannot be read is refused, with a hint", () => {
     const data = directory();
     writeFileSync(join(data, "node.json"), "{");
-    expect(() => checkDirectory(data, own)).toThrow(/node\.json cannot be read.*write it again/);
+    expect(() => checkDirectory(data, own)).toThrow(/node\.json cannot be read.*Recreate it/);
   });
 });
 

@@ -36,7 +36,7 @@ it("replays each command with its own bundle, never runs a damaged one, and dele
   expect(await app.add(b)).toBe("a,a,b");
   rmSync(b.bundle, { recursive: true });
   expect(await app.add(a)).toBe("a,a,b,a");
-  await expect(app.start({ machine: a.machine })).rejects.toThrow("give the option bundle");
+  await expect(app.start({ machine: a.machine })).rejects.toThrow('set the "bundle" option');
 
   const { stdout } = await app.run("inspect", "data", "--machine", "dist/c");
   expect(stdout).toContain("[ 'a', 'a', 'b', 'a' ]");

@@ -82,7 +82,7 @@ class Cluster extends Project {
 }
 
 it.each([
-  [{ migrations: CREATE }, "give a list of SQL texts"],
+  [{ migrations: CREATE }, "must be an array of SQL strings"],
   [{ migrations: [] }, "is empty"],
   [{ migrations: [CREATE, add] }, 'migration 2 of machine "seats" is a function'],
   [{ migrations: [" -- later"] }, "has no statement"],
