@@ -72,13 +72,16 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   /** The initial members by id, as the boards have them. Without this, the member waits to be added. At later starts,
    * the addresses override those of the log. */
   readonly members?: Readonly<Record<NodeId, string>>;
-  /** In place of `members`: "host:port" of any member, which an empty member asks to add it as a learner. */
+  /**
+   * In place of `members`: "host:port" of any running member. A member without data asks that member to add it as a
+   * learner.
+   */
   readonly join?: string;
   /** The file of the cluster's key for datagrams. Deployments need it. */
   readonly keyFile?: string;
   /** The boards' election timeout in ms. The default is 1000, as on the boards. */
   readonly electionTimeout?: number;
-  /** Is called when the state has changed, with the index up to which it has. */
+  /** Called after each state change, with the last applied log index. */
   readonly onChange?: (index: number) => void;
   /** Receives the notices of the transport, the node and the member. Without it, a problem becomes a process warning. */
   onNotice?(notice: (Notice | NodeNotice | MemberNotice) & { readonly peer?: NodeId }): void;
@@ -244,7 +247,10 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     return createHash("sha256").update(this.#machine.snapshot()).digest("hex");
   }
 
-  /** The version of the machine that this member runs. It rises at the switch to a file that was built with `--previous`. */
+  /**
+   * The version of the machine that this member runs. It increases when the cluster switches to a file built with
+   * `--previous`.
+   */
   get version(): number {
     return this.#machine.running.file.version;
   }
@@ -272,7 +278,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
 
   /**
    * Proposes a command of an untyped machine (interface 1), whichever member leads.
-   * @returns the result, as text if the command is
+   * @returns the result: a string if `command` is a string, and otherwise bytes
    * @throws {MachineTrapError} if the machine trapped
    * @throws {RaftError} whose `definite` says whether the command certainly did not take effect
    * @example await member.propose("set 21.5");
@@ -291,11 +297,12 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   /**
-   * Brings a file that was built with `--previous` to all members, and resolves when this one has switched to it. The switch waits for
-   * every member. A later call replaces a deployment that has not switched, and one with the running file withdraws it.
+   * Deploys a file that was built with `--previous` to all members, and resolves when this member has switched to it.
+   * The switch waits for every member. A later call replaces a pending deployment, and deploying the running file
+   * cancels it.
    * @param file its path or its bytes
    * @throws {MachineFileError} if the file is damaged
-   * @throws {DeploymentError} if there is no key, the file is refused, or the wait is over
+   * @throws {DeploymentError} if the member has no `keyFile`, the file is refused, or the wait times out
    * @throws {RaftError} if there is no leader
    * @example await member.deploy("v2.wasm", { onProgress: ({ members }) => console.table(members) });
    */

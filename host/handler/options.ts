@@ -3,9 +3,10 @@
 import { expectFunction, kindOf } from "../base/checks.js";
 
 /**
- * The call that `authorize` decides. A live query has the kind "query".
+ * The call to be authorized. A live query has the kind "query".
  *
- * `context` is the server's own request: the first argument of `handler.node`, or the second of `handler`. `serveReplica` has none.
+ * `context` is your framework's request object: the first argument of `handler.node`, or the second of `handler`. With
+ * `serveReplica`, there is no context.
  * @example authorize: (_, { context }: RequestedCall<express.Request>) => context.session.user
  */
 export type RequestedCall<Context = unknown> = {
@@ -15,7 +16,7 @@ export type RequestedCall<Context = unknown> = {
 } & (undefined extends Context ? unknown : { readonly context: Context });
 
 /**
- * Decides a call by its request's URL and headers, or by its context. It must not read the body.
+ * Authorizes a call, based on its request's URL and headers, or on its context. It must not read the body.
  * @returns the caller; `true` to allow the call without a caller; `false` to refuse it with 403; `undefined` to refuse it with 401
  */
 export type Authorize<Caller = unknown, Context = unknown> = (
@@ -31,7 +32,7 @@ export interface CallHandlerOptions<Caller = unknown, Context = unknown> {
   readonly calls: true | readonly string[];
   /** The whole path before `/v1`, such as "/api". Without it, calls are served below any path. */
   readonly prefix?: string | undefined;
-  /** Decides each call, and names its caller. Without it, every request that reaches the handler may call. */
+  /** Authorizes each call, and identifies its caller. Without it, every request that reaches the handler is allowed. */
   readonly authorize?: Authorize<Caller, Context> | undefined;
   /** The other origins whose web pages may make calls, such as "https://shop.example.org". With "*" all may, but without cookies. */
   readonly allowedOrigins?: readonly string[] | undefined;

@@ -11,7 +11,7 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
   readonly id: number;
   /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */
   readonly directory: string | undefined;
-  /** Set if the code of another bundle has just closed the store, so that the store needs no check. */
+  /** Set if the store is being reopened after a switch of bundles, so its integrity check can be skipped. */
   readonly isReopened?: boolean;
 }
 
@@ -22,8 +22,8 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
 export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   extends BaseDefinition<C, Q, Store, I, S> {
   /**
-   * With `sqliteStore`: a command that throws changes nothing. By default, its statements before the error remain. It is part of the
-   * commands' behaviour, so a running cluster switches it on with a new `version`.
+   * With `sqliteStore`: rolls back a command that throws. By default, statements before the error keep their effect.
+   * This changes what commands do, so enabling it on a running cluster needs a new `version`.
    */
   readonly atomic?: boolean;
   /**
@@ -33,8 +33,9 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
    */
   readonly strict?: boolean | { readonly except?: readonly string[] };
   /**
-   * With `sqliteStore`, in place of `version`, `initial` and `migrate`: SQL scripts that each run once, in this order.
-   * The version is their number. A release is refused unless its list begins with the migrations that have run.
+   * With `sqliteStore`, in place of `version`, `initial` and `migrate`: SQL scripts that each run once, in order. The
+   * machine's version is the length of the list. A release is refused unless its list begins with the migrations that
+   * have already run.
    * @example migrations: ["CREATE TABLE jobs (body TEXT)", "ALTER TABLE jobs ADD priority INTEGER"]
    */
   readonly migrations?: readonly string[];
@@ -43,15 +44,16 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */
   appliedIndex(store: Store): MaybePromise<number>;
   /**
-   * Calls `apply`, which runs a batch of commands, and stores their changes together with `index`: all or nothing. It need not sync, because the log
-   * has whatever a crash takes from the store. `apply` returns a promise only if a command does.
+   * Calls `apply`, which runs a batch of commands, and stores their changes and `index` atomically. It need not fsync,
+   * because writes lost in a crash are replayed from the log. `apply` returns a promise only if a command does.
    */
   transaction(store: Store, index: number, apply: () => MaybePromise<void>): unknown;
   /** The whole store, with its index, as a stream. Commands wait until the stream ends, or until `resume` is called. */
   snapshot(store: Store, resume: () => void): MaybePromise<Bytes>;
   /**
-   * Replaces the store's contents with a snapshot, durably. If the stream throws or the process ends, the old contents must remain.
-   * @returns the store to use from now on, if that is another one
+   * Durably replaces the store's contents with a snapshot. If the stream throws or the process dies, the old contents
+   * must remain.
+   * @returns the new store object, if it has changed
    */
   restore(store: Store, snapshot: AsyncIterable<Uint8Array>): MaybePromise<NoInfer<Store> | undefined> | Promise<void>;
   /**
@@ -66,8 +68,9 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   /** Changes the store of an older version into one of this version, inside a transaction. It needs `previous`. */
   migrate?(store: Store, fromVersion: number): unknown;
   /**
-   * Whether a command's error is a failure of this member's store. The replica then stops, and applies the command again after a restart. Any
-   * other error goes to the caller, and must occur on all members alike. Default: errors of system calls, and SQLite's errors of I/O.
+   * Whether a command's error means that this member's store has failed. If so, the replica stops, and applies the
+   * command again after a restart. Any other error is returned to the caller, and must be deterministic. Default:
+   * system call errors and SQLite I/O errors.
    */
   isFatal?(error: unknown, store: Store): boolean;
 }

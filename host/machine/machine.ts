@@ -13,17 +13,17 @@ export type MaybePromise<T> = T | Promise<T>;
 
 /** The third argument of a query, in a machine that declares `caller`. */
 export interface QueryContext<Caller = unknown> {
-  /** The output of the machine's schema `caller`. Undefined for a timer, and for a call that names no caller. */
+  /** The caller, as parsed by the machine's `caller` schema. Undefined for a timer, and for a call without a caller. */
   readonly caller?: Caller | undefined;
 }
 
-/** The only sources of time and chance in a command. They are the same on all members. */
+/** The only sources of time and randomness that a command may use. They are the same on all members. */
 export interface CommandContext<Caller = unknown> extends QueryContext<Caller> {
-  /** The time of day at which the leader took the command, in ms since 1970. It never goes back. */
+  /** The leader's wall-clock time when it accepted the command, in ms since the Unix epoch. It never decreases. */
   readonly now: number;
   /** The command's position in the log. It is unique, and rises from command to command. */
   readonly index: number;
-  /** Draws a number from [0, 1). Not for secrets: it follows from the log. */
+  /** Returns a pseudo-random number in [0, 1). Do not use it for secrets: anyone with the log can reproduce it. */
   random(): number;
 }
 
@@ -42,7 +42,10 @@ export type Commands<State, Input = unknown, Caller = unknown> = Readonly<
 >;
 /** The queries of a machine, by name. None may change the state. */
 export type Queries<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["query"]>>;
-/** The timers of a machine, by the name of a command. None may change the state. */
+/**
+ * A machine's timers: for each command name, a function that returns the time at which that command is due. These
+ * functions must not change the state.
+ */
 export type Due<State> = Readonly<Record<string, Handlers<State>["due"]>>;
 /** The tag functions of a machine, by the name of a command or a query. */
 export type Tags = Readonly<Record<string, Handlers<unknown>["tags"]>>;
@@ -102,13 +105,16 @@ export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema
   /** The version, a whole number from 1 on; default 1. The cluster moves to a higher one when all members have it. */
   readonly version?: number;
   /**
-   * The machine of the version before. It runs until the cluster moves to this version, and for the older part of the
-   * log. Without it, this version replaces it, and must treat the older commands alike.
+   * The previous version of the machine. It runs until the cluster upgrades to this version, and replays older log
+   * entries. If it is omitted, this version runs those commands, and must give the same states and results.
    */
   readonly previous?: Machine;
   readonly commands: C;
   readonly queries?: Q;
-  /** A Standard Schema for the input of each named command or query. It is checked before the log, and never at a replay. */
+  /**
+   * A Standard Schema for the input of each named command or query. Inputs are validated before they enter the log, and
+   * never on replay.
+   */
   readonly inputs?: I;
   /** A Standard Schema for the option `caller` of a call. Handlers get its output as `context.caller`, and the log keeps it. */
   readonly caller?: S;
@@ -116,12 +122,15 @@ export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema
   readonly due?: Due<State>;
 }
 
-/** A machine's definition that has been checked. It holds no state, so any number of replicas can share it. */
+/** A validated machine definition. It holds no state, so any number of replicas can share it. */
 export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State>, Caller = unknown> {
   readonly name: string;
-  /** A text that members compare together with the machine's name, such as the hash of a `.wasm` file. */
+  /** A string that must match on all members, as the name must; for example, the hash of a `.wasm` file. */
   readonly fingerprint?: string;
-  /** Names the exact code of this version. Neither other code of the version nor a later version may then stand in for it. */
+  /**
+   * A hash of this version's exact code. If it is set, neither another build of this version nor a later version may
+   * run in its place.
+   */
   readonly codeDigest?: string;
   /** The digest of the bundle from which the machine was loaded. */
   readonly bundle?: string;
@@ -133,9 +142,12 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly strict?: { readonly except: readonly string[] } | undefined;
   /** The list of migrations. Set only for a SQLite machine with the option `migrations`. */
   readonly migrations?: Migrations | undefined;
-  /** Set with `migrations`: whether the scripts after a version must run one by one. Version 0 is a new database. */
+  /**
+   * Set with `migrations`: whether the migrations after `fromVersion` must run one at a time, rather than as one
+   * script. Version 0 is a new database.
+   */
   readonly needsSteps?: ((fromVersion: number) => boolean) | undefined;
-  /** The digest of a durable store while this version is active. */
+  /** How a durable store's digest is computed while this version is active. */
   readonly digest?: Digest | undefined;
   readonly version: number;
   readonly previous: Machine | undefined;
@@ -145,11 +157,11 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly caller?: InputSchema<Caller, unknown> | undefined;
   readonly due?: Due<State> | undefined;
   readonly tags?: Tags | undefined;
-  /** Draws an input for each command and query. `simulate` uses these unless it is given its own. */
+  /** A random input generator for each command and query. `simulate` uses these unless it is given its own. */
   readonly generate?: Readonly<Record<string, (random: { below(bound: number): number; float(): number }) => unknown>>;
   /**
-   * Makes the first state when a cluster is bootstrapped with this version.
-   * @returns the state from then on
+   * Creates the initial state when a cluster is bootstrapped with this version.
+   * @returns the state to use
    */
   initial?(state: State): MaybePromise<State>;
   /**

@@ -35,7 +35,7 @@ export class BusyError extends RaftError {
   }
 }
 
-/** The command is longer than the messages of the capacity plan, or of the transport, can carry. */
+/** The command does not fit into one message, whose size the node's `capacity` or its transport limits. */
 export class TooLargeError extends RaftError {
   override readonly name = "TooLargeError";
   readonly definite = true;

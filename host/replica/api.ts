@@ -65,7 +65,7 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    */
   readonly watch: Watchers<Q, WithCaller<QueryOptions, Caller>>;
   readonly id: NodeId;
-  /** The address at which the other members reach this one; empty without one. */
+  /** The address at which the other members reach this one; empty if it has none. */
   readonly address: string;
   readonly isLeader: boolean;
   /** Whether the cluster has removed this member. The replica then gives the notice "removed", and stops. */
@@ -79,7 +79,7 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
   readonly members: readonly Member[];
   /** The version of the machine that the cluster runs, as far as this member knows; 0 before it knows any. */
   readonly version: number;
-  /** The Raft node below the replica, for its status, snapshots, and changes of members. */
+  /** The underlying Raft node, for its status, snapshots and membership changes. */
   readonly node: RaftNode<void>;
   /** Resolves when the replica has stopped, for any reason. */
   readonly stopped: Promise<void>;
@@ -95,11 +95,11 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    */
   off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name, ChangeEventOf<C>>): void;
   /**
-   * Starts the work each time that this replica becomes the leader and has caught up. Resolves when the replica stops or the signal is aborted,
-   * and rejects if the work fails before its own signal is aborted.
+   * Runs `work` each time this replica becomes the leader and has caught up. Resolves when the replica stops or the
+   * signal is aborted, and rejects if `work` fails before its own signal is aborted.
    *
-   * Catch errors inside the work. An uncaught one ends this process, and then each next leader that does the same work.
-   * For mail and webhooks, use {@link outbox}.
+   * Catch errors inside `work`: an uncaught error crashes this process, and then each new leader in turn. For mail and
+   * webhooks, use {@link outbox}.
    * @example
    * await replica.whileLeader(async (signal, token) => {
    *   for await (const _ of setInterval(1000, undefined, { signal })) await sweep(token).catch(console.error);
@@ -119,8 +119,8 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
     options: OutboxOptions<Commands, Queries, Pending, Done>,
   ): void;
   /**
-   * Writes a new file with everything that was acknowledged before the call, for the option `restore`. Commands go on meanwhile.
-   * `timeout` limits the wait for a leader.
+   * Writes a backup of everything acknowledged before the call to a new file, which the `restore` option accepts.
+   * Commands keep running. `timeout` limits the wait for a leader.
    * @example const { index, bytes } = await replica.backup("bank.backup");
    */
   backup(file: string, options?: CallOptions): Promise<SnapshotInfo>;

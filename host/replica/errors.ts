@@ -9,7 +9,7 @@ export class KeyReusedError extends RaftError {
   readonly definite = true;
 }
 
-/** The stored idempotency keys fill their memory. This call had no effect, and its key is not stored. */
+/** The memory limit for idempotency keys is reached. This call had no effect, and its key was not stored. */
 export class KeyLimitError extends RaftError {
   override readonly name = "KeyLimitError";
   readonly definite = true;
@@ -27,7 +27,10 @@ export class SessionExpiredError extends RaftError {
   readonly definite = true;
 }
 
-/** The outcome of a command that an operator has skipped, with METALRAFT_SKIP or `metalraft skip`. It travels as a handler's error does, so no client repeats the command. */
+/**
+ * The outcome of a command that an operator has skipped, with METALRAFT_SKIP or `metalraft skip`. Clients treat it like
+ * an error thrown by the command, and do not retry.
+ */
 export class CommandSkippedError extends Error {
   override readonly name = "CommandSkippedError";
   readonly code = "COMMAND_SKIPPED";
@@ -41,7 +44,10 @@ export class CommandSkippedError extends Error {
   }
 }
 
-/** The outcome of a query that METALRAFT_SKIP has turned off. It travels as a handler's error does, so no client tries another member. */
+/**
+ * The outcome of a query that METALRAFT_SKIP has disabled. Clients treat it like an error thrown by the query, and do
+ * not try another member.
+ */
 export class QuerySkippedError extends Error {
   override readonly name = "QuerySkippedError";
   readonly code = "QUERY_SKIPPED";

@@ -15,7 +15,7 @@ export interface LeaderEvent {
 
 /** The argument of the event `change`: this replica has run a command, or its state has changed in another way. */
 export interface ChangeEvent {
-  /** The index in the log up to which the state has all commands. */
+  /** The log index up to which all commands have been applied. */
   readonly index: number;
   /** The name of the command. Without one, the whole state was set up, migrated, or replaced by a snapshot. */
   readonly command?: string;
@@ -44,15 +44,15 @@ type CommandChanges<C> = {
 
 /** The events of `replica.on`, each with the argument of its listeners. */
 export interface ReplicaEvents<Change = ChangeEvent> {
-  /** The leader has changed. A new listener first hears of the present one. */
+  /** The leader has changed. A new listener is first called with the current leader. */
   leader: LeaderEvent;
-  /** The members have changed. A new listener first hears of the present ones. */
+  /** The membership has changed. A new listener is first called with the current members. */
   members: readonly Member[];
   /** This member has applied a change. After a crash, it applies part of the log again. */
   change: Change;
   /** Something that the operator should know. Without a listener, a problem becomes a process warning. */
   notice: ReplicaNotice;
-  /** The replica cannot continue, and has stopped. Without a listener, the error is thrown where nobody can catch it. */
+  /** The replica has stopped after a fatal error. Without a listener, the error becomes an uncaught exception. */
   error: Error;
 }
 

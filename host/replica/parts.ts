@@ -70,14 +70,17 @@ export interface ReplicaSettings {
   readonly maxPending?: number | undefined;
   /** The lifetime and the memory of idempotency keys. They apply to the calls that this member takes. */
   readonly keys?: KeySettings | undefined;
-  /** Fields that differ from SERVER_CAPACITY, such as `electionTimeout`. The same on all members. */
+  /**
+   * Overrides for the Raft core's settings (SERVER_CAPACITY), such as `electionTimeout`. Must be the same on all
+   * members.
+   */
   readonly capacity?: Partial<Capacity> | undefined;
   /** When snapshots are taken. */
   readonly snapshot?: SnapshotThresholds | undefined;
   /**
-   * When the members compare their states, besides at a member's start. The default is "periodic", except for a state in memory of more than
-   * 1 MiB, for which commands wait meanwhile. That is compared after each snapshot, and otherwise every 30 s up to 10 MB, and less often
-   * beyond: every 50 minutes at 100 MB. The same on all members.
+   * When members compare their states, in addition to at startup. Default: "periodic". An in-memory state above 1 MiB
+   * blocks commands while it is hashed, so by default it is compared after each snapshot, and otherwise every 30 s up
+   * to 10 MB and less often above that (every 50 minutes at 100 MB). Must be the same on all members.
    */
   readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
   /**
@@ -85,11 +88,11 @@ export interface ReplicaSettings {
    * hot reload leaves one behind. After a crash, it replays the log even if the code was edited. Default false.
    */
   readonly development?: boolean | undefined;
-  /** The ms after which a handler that has not finished is named, and counts as stalled. Default 10,000. */
+  /** How long a handler may run, in ms, before it is reported as stalled. Default 10,000. */
   readonly stallTimeout?: number | undefined;
   /** With `join`: the id of a dead member whose place this one takes. It may have the same address. Later starts ignore it. */
   readonly replaces?: NodeId | undefined;
-  /** Ends the wait for the data directory, or for a cluster to join. */
+  /** Aborts the wait for the data directory's lock, or for the cluster to join. */
   readonly signal?: AbortSignal | undefined;
   /** The core to run. Default: the shipped one. */
   readonly core?: CoreModule | undefined;

@@ -57,11 +57,14 @@ export interface ServerOptions<Pem extends PemInput = string> extends Partial<Se
   readonly host?: string;
   /** The port of the API. By default, this member's port in `members`, or else any free one. */
   readonly port?: number;
-  /** The data directory, as `metalraft serve --data` has it. Without one, the data is in memory and ends with the server. */
+  /**
+   * The data directory, as in `metalraft serve --data`. Without it, data is kept in memory and lost when the server
+   * stops.
+   */
   readonly data?: string;
   /** This member's id; 1 by default. */
   readonly id?: number;
-  /** The cluster's name, as `metalraft serve --cluster` has it; "0x1" by default. */
+  /** The cluster's name, as in `metalraft serve --cluster`. Default "0x1". */
   readonly cluster?: string;
   /** The initial members by id, this one included; the same ids on all of them and at each start. Addresses may change. Needs `data`. */
   readonly members?: Readonly<Record<number, ServerMember>>;
@@ -76,11 +79,11 @@ export interface ServerOptions<Pem extends PemInput = string> extends Partial<Se
     readonly key: Pem;
     readonly anonymousClients?: boolean;
   };
-  /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
+  /** Extra Host header names to accept when there is neither TLS nor authentication, as in `--allowed-hosts`. */
   readonly allowedHosts?: readonly string[];
   /**
-   * Whether a node that has restarted without a majority serves its status and local reads, unless users are on record. Default: true.
-   * Such a node cannot know whether users were turned on while it was down.
+   * Whether a node that restarts without a quorum serves status and local reads, unless it knows that authentication is
+   * enabled. Default: true. Such a node cannot know whether authentication was enabled while it was down.
    */
   readonly statusWithoutQuorum?: boolean;
   /** Receives each line of the log, a JSON object as `metalraft serve` writes it. By default nothing is logged. */
@@ -129,8 +132,8 @@ export type MemoryServerOptions = ServerOptions;
 export type MemoryServer = RunningServer;
 
 /**
- * Starts a server that speaks etcd's API and `/v1`. A single server resolves when it answers. A member of a cluster
- * resolves when it listens, because it needs the others to answer: see {@link RunningServer.ready}.
+ * Starts a server with the etcd API and `/v1`. For a single server, it resolves once requests are served. For a cluster
+ * member, it resolves once the ports are open, because serving needs a quorum: see {@link RunningServer.ready}.
  *
  * @example
  * const server = await startServer();

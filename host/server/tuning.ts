@@ -22,7 +22,7 @@ export interface ServerTuning {
   readonly watchProgressInterval: number;
   /** Requests per second from one address; 0: no limit. */
   readonly clientRate: number;
-  /** How far two clocks may drift apart, in thousandths; 0: no lease reads. */
+  /** The maximum clock drift that lease reads assume, in thousandths; 0 disables lease reads. */
   readonly leaseDrift: number;
   /** Idle heartbeat rounds after which the cluster becomes quiescent; 0: never. */
   readonly quiesceRounds: number;

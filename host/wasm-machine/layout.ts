@@ -42,7 +42,7 @@ export const MAX_STEPS = 250_000;
 /** The estimated stack of the deepest chain of calls. Boards have twice as much. */
 export const MAX_STACK_BYTES = 2048;
 
-/** A file is no machine, or a source cannot become one. The message says what to change. */
+/** The file is not a valid machine, or the source does not compile to one. The message says what to change. */
 export class MachineFileError extends Error {
   override readonly name = "MachineFileError";
 }

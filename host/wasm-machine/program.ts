@@ -34,13 +34,16 @@ const FIXED_TEXTS: readonly (readonly [number, string])[] = [
 ];
 const NO_BYTES = new Uint8Array(0);
 
-/** The machine has refused a command or a query, on every member alike. Its state is as before. */
+/**
+ * A `.wasm` machine has refused a command or a query, usually by a trap. Every member does the same, and the state is
+ * unchanged.
+ */
 export class MachineTrapError extends Error {
   override readonly name = "MachineTrapError";
   /** The text of the assertion that failed; undefined after another trap. */
   declare readonly reason?: string;
 
-  /** @param detail the assertion's text, or the kind of trap where this process has seen it */
+  /** @param detail the text of the failed assertion, or the kind of trap if it occurred in this process */
   constructor(
     readonly code: number,
     detail?: string,

@@ -12,7 +12,7 @@ import { generatorOf } from "./generators.js";
 import { MachineFileError } from "./layout.js";
 import { dueOf, WasmProgram } from "./program.js";
 
-/** The input of an untyped machine (interface 1). A text is passed as UTF-8, and gets its result as a text. */
+/** The input of an untyped machine (interface 1). A string is passed as UTF-8, and its result is a string too. */
 export type Data = string | Uint8Array;
 export type SameKind<Input extends Data> = Input extends string ? string : Uint8Array;
 
@@ -118,10 +118,10 @@ function machineOf(program: WasmProgram): Machine<WasmState> & AnyWasmMachine {
 }
 
 /**
- * Makes a machine of the bytes of a file from `metalraft machine build`. Members refuse each other unless their files are the same,
- * or one takes over from the other.
+ * Creates a machine from the bytes of a file that `metalraft machine build` wrote. Members refuse each other unless
+ * their files are identical, or one is an upgrade of the other.
  * @typeParam M the type that the build has declared for a typed machine
- * @throws {MachineFileError} if the bytes are no such file
+ * @throws {MachineFileError} if the bytes are not a valid machine file
  * @example const thermostat = wasmMachine(readFileSync("thermostat.wasm"));
  */
 export function wasmMachine<M extends AnyWasmMachine = WasmMachine>(bytes: Uint8Array): NoInfer<M> {

@@ -28,12 +28,15 @@ export interface Arbitrary<Input> {
 /** Makes an input for a call. It must draw only from `random`, so that a seed gives the same run. */
 export type Generator<Input> = ((random: Random) => Input) | Arbitrary<Input>;
 
-/** The run so far. If no earlier call has what a generator asks for, the generator ends and its call is left out. */
+/**
+ * The calls made so far in this run. If a generator asks for something that no earlier call has, the generator ends,
+ * and its own call is skipped.
+ */
 export interface Past<Handlers = AnyHandlers> {
   /** The time of day, in ms since 1970. */
   readonly now: number;
   /**
-   * The result of an earlier call, mostly a recent one. Each use picks anew.
+   * The result of a random earlier call, usually a recent one. Each use picks again.
    * @example finish: (random, past) => past.result("take").id
    */
   result<Name extends keyof Handlers & string>(name: Name): NonNullable<ResultOf<Handlers[Name]>>;
@@ -104,12 +107,12 @@ export interface ClusterExample {
   readonly seed: number;
 }
 
-/** The steps of a solo run, or a cluster run. */
+/** A saved run: either the steps of a solo run, or a recorded cluster run. */
 export type Example = readonly (ExampleCall | "upgrade")[] | ClusterExample;
 
-/** The simulated surroundings of a program that `simulate` runs beside each replica. */
+/** The simulated environment of the `program` that `simulate` runs with each replica. */
 export interface ProgramContext<Outside = unknown> {
-  /** The world that all processes of the run share. */
+  /** The value returned by the option `outside`: a mock of external systems, shared by all processes of the run. */
   readonly outside: Outside;
   /** A seeded source of random numbers, with another sequence in each process. */
   readonly random: Random;
@@ -117,7 +120,7 @@ export interface ProgramContext<Outside = unknown> {
   sleep(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** The options of `simulate`, with generators. For options without them, use `Partial<SimulateOptions>`. */
+/** The options of `simulate`, with `generate` required. To leave it out, use `Partial<SimulateOptions>`. */
 export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown>
   extends GivenOptions<State, C, Q, Outside, Caller> {
   readonly generate: Generators<C, C & Q> & Generators<Q, C & Q>;
@@ -126,9 +129,12 @@ export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandle
 export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown> {
   /** The inputs, by name of the command or query. Only those that are named here are called. Default: see `fromSchemas`. */
   readonly generate?: (Generators<C, C & Q> & Generators<Q, C & Q>) | undefined;
-  /** Whether all calls get inputs from their schemas, beside those of `generate`. Default: true without `generate` and `program`. */
+  /**
+   * Whether to call every command and query with inputs from its schema, in addition to those of `generate`. Default:
+   * true if neither `generate` nor `program` is set.
+   */
   readonly fromSchemas?: boolean | undefined;
-  /** The callers, for a machine that declares `caller`. Default: they come from that schema. */
+  /** Generates callers, for a machine that declares `caller`. Default: generated from that schema. */
   readonly caller?: GeneratorWithPast<Caller | undefined, C & Q> | undefined;
   /** Conditions on the state, by name. Each must hold at first and after every call: false or an error fails it. */
   readonly invariants?: Conditions<State, C, Q, Caller>;
@@ -136,7 +142,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly sometimes?: Conditions<State, C, Q, Caller>;
   /** Runs that earlier failures have printed. They are replayed before any random run. */
   readonly examples?: readonly Example[];
-  /** Makes the world that all processes of a cluster run share. */
+  /** Creates a mock of external systems, such as a mail server, that all processes of a cluster run share. */
   readonly outside?: () => Outside;
   /** Runs in each process of a cluster run, and pauses and dies with it. */
   readonly program?: (
@@ -146,8 +152,8 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   /** Conditions by name. Each must hold at the end of a cluster run, when the faults have stopped. */
   readonly atEnd?: Readonly<Record<string, (state: State, outside: Outside) => unknown>>;
   /**
-   * Returns the state as plain data, which is how a failure shows it. Members of a durable machine are compared by it. A state in memory
-   * is always compared whole.
+   * Converts the state to plain data, for failure reports and for comparing the members of a durable machine. An
+   * in-memory state is always compared in full.
    */
   readonly view?: (state: State) => unknown;
   /** The seed that decides all runs. Default 1. */
@@ -163,17 +169,29 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly members?: number;
   /** The faults to inject: "all" (the default), "none", or names with optional factors, as in "power,partition:3". */
   readonly faults?: string | readonly string[];
-  /** The option `keys` of your real members, with which a program's idempotency keys expire. Default: never. */
+  /**
+   * The `keys` option of your production replicas, so that idempotency keys expire in the simulation too. Default: they
+   * never expire.
+   */
   readonly keys?: KeySettings | undefined;
-  /** Settings that your real members all share, so that the simulated ones do too. */
+  /**
+   * Settings that are identical on all your production members ("timeZone", "locale", "rowOrder"). The simulation does
+   * not vary them.
+   */
   readonly alike?: readonly Setting[];
-  /** The module that exports the machine. Members also load it each in a thread, so they differ in a value that a module keeps. */
+  /**
+   * The path or URL of the module that exports the machine. Some members also load it in their own worker threads,
+   * which exposes module-level values that differ between processes.
+   */
   readonly machineFile?: string | URL;
-  /** Reads on which no state or result depends, as a warning names them: "Date.now() in startTime". */
+  /**
+   * Nondeterministic reads that affect no state or result, and should cause no warning. Name them as the warning does:
+   * "Date.now() in startTime".
+   */
   readonly harmlessReads?: readonly string[];
   /**
-   * The directory of the deployed bundle, or else the machine before an upgrade or an edit. Runs start with it. Default: the machine that
-   * a typed `.wasm` file carries.
+   * Tests an upgrade: runs start with this code, which is the deployed bundle's directory or the earlier machine.
+   * Default: the previous version embedded in a typed `.wasm` file.
    */
   readonly upgradeFrom?: string | URL | Pick<Machine, "name" | "version"> | undefined;
 }

@@ -25,7 +25,7 @@ const MAX_DEFAULT_RUNS = 200;
 /** A run of {@link simulate} has broken a rule. The message explains it. */
 export class MachineFailure extends Error {
   override readonly name = "MachineFailure";
-  /** The seed of the run: with `runs: 1`, it repeats it. */
+  /** The seed of the failing run. Pass it with `runs: 1` to reproduce the failure. */
   readonly seed: number;
   /** The rule that was broken, such as "determinism", "agreement" or `invariant "money is conserved"`. */
   readonly rule: string;

@@ -24,14 +24,14 @@ export interface SimulationSummary {
   digest: string;
   soloRuns: number;
   soloCommands: number;
-  /** Whether the time limit has ended the solo runs, so that a faster computer would have tried more calls. */
+  /** Whether the solo runs hit the time limit, in which case a faster computer would have tried more calls. */
   isSoloCutShort: boolean;
   /**
    * How often each command succeeded and refused, in solo and cluster runs. A command refuses by throwing, or by
    * returning a result such as `false` or `{ ok: false }`.
    */
   readonly outcomes: Record<string, CommandOutcomes>;
-  /** The warnings, such as of a call that never succeeded, or of a read of a clock that showed no effect. */
+  /** Warnings, for example about a call that never succeeded, or a clock read that had no visible effect. */
   warnings: string[];
 }
 

@@ -49,11 +49,11 @@ export interface DeploymentProgress {
   readonly wasRunning?: true;
 }
 
-/** A deployment has not led to its switch. */
+/** A deployment failed, or has not completed yet. */
 export class DeploymentError extends Error {
   override readonly name = "DeploymentError";
 
-  /** @param code only after "pending" may the switch still come */
+  /** @param code "pending" means that the deployment may still complete; the other codes are final */
   constructor(
     readonly code: "no-key" | "refused" | "replaced" | "pending",
     message: string,

@@ -46,8 +46,9 @@ export interface Client<M extends Handlers = Machine> {
 }
 
 /**
- * Makes a client of the members that `serveReplica` or `callHandler` serves. Nothing is sent before the first call.
- * @param urls in the order in which they are tried. In a page, a URL may be a path, such as "/api"
+ * Creates a client for members that are served by `serveReplica` or `callHandler`. Nothing is sent before the first
+ * call.
+ * @param urls tried in order. In a browser, a URL may be a path, such as "/api"
  * @example
  * const client = connect<typeof counter>(["http://127.0.0.1:8201", "http://127.0.0.1:8202"]);
  * await client.commands.add(5);

@@ -45,9 +45,9 @@ export type SqliteStore<Database> = Pick<
 >;
 
 /**
- * The functions of {@link defineDurableMachine} for a SQLite database. An error of SQL concerns its command alone. Commands continue while a
- * snapshot or a digest reads the database.
- * @param connect opens a file. It is called for two connections, and again after a snapshot has replaced the file
+ * Provides the store functions of {@link defineDurableMachine} for a SQLite database. An SQL error fails only the
+ * command that caused it. Commands keep running during a snapshot or digest.
+ * @param connect opens the given file. Called for two connections, and again after a snapshot replaces the file
  * @example
  * const jobs = defineDurableMachine({
  *   name: "jobs",

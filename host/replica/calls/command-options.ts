@@ -8,7 +8,10 @@ const OPTIONS = ["timeout", "signal", "key"];
 
 /** The options of one command, as the second argument of its call. */
 export interface CommandOptions extends CallOptions {
-  /** An idempotency key. The command takes effect once for each key, on whichever member, and a repeat gets the first outcome. */
+  /**
+   * An idempotency key. The command takes effect once per key, whichever member receives it; a retry returns the first
+   * outcome.
+   */
   readonly key?: string | undefined;
 }
 

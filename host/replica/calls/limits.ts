@@ -11,7 +11,7 @@ const MAX_PENDING_BYTES = 64 << 20;
 
 /** The limits on how long a command or a query waits. */
 export interface CallOptions {
-  /** ms until the call is given up; the replica's `timeout` by default. May be Infinity. */
+  /** The timeout in ms. Default: the replica's `timeout`. May be Infinity. */
   readonly timeout?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }

@@ -46,7 +46,7 @@ export interface OutboxOptions<C, Q, Pending extends keyof Q, Done extends keyof
   readonly failed: Accepting<C, { id: IdOf<Q[Pending]>; error: string }>;
   /** The maximum number of items in flight; 10 by default. */
   readonly concurrency?: number | undefined;
-  /** The ms after which a `send` counts as failed; 30,000 by default. */
+  /** The timeout of one `send`, in ms. Default 30,000. */
   readonly timeout?: number | undefined;
 }
 

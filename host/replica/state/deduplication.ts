@@ -29,7 +29,7 @@ import { encodeRejection, encodeResult } from "./outcome.js";
 
 /** How long idempotency keys are kept, and how much memory they may take. */
 export interface KeySettings {
-  /** The ms for which a key is kept. Default 86,400,000: one day. */
+  /** How long a key is kept, in ms. Default 86,400,000 (one day). */
   readonly lifetime?: number | undefined;
   /** The memory for keys and their outcomes. At this limit, new keys fail with a KeyLimitError. Default 128 MiB. */
   readonly maxBytes?: number | undefined;

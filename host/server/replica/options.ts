@@ -16,26 +16,32 @@ import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
 export interface ServeReplicaOptions<Pem extends PemInput = string> {
   /** The address for HTTP, such as "127.0.0.1:8201". Port 0 is any free port. */
   readonly listen: string;
-  /** A directory that `metalraft certs` wrote, or the three files. Only the certificates of nodes and of the client "root" administer. */
+  /**
+   * A directory from `metalraft certs`, or `{ ca, cert, key }`. Only node certificates and the client certificate
+   * "root" have admin rights.
+   */
   readonly tls?: ReplicaOptions<Pem>["tls"];
   /** With false, the port has no routes for administration. It still has the probes and metrics. */
   readonly admin?: boolean | undefined;
-  /** The bearer token of administrators. Beyond loopback, administration needs this or a certificate. */
+  /** The bearer token for the admin routes. On a non-loopback address, they require this or a certificate. */
   readonly adminToken?: string | undefined;
   /** Serves the machine's commands and queries: true for all, or their names. */
   readonly calls?: boolean | readonly string[] | undefined;
   /**
-   * The bearer token of callers, or several while it is changed. Beyond loopback, calls need this, a certificate or `authorize`. With it,
-   * administration needs credentials on loopback too.
+   * The bearer token for calls, or several during a rotation. On a non-loopback address, calls require this, a
+   * certificate or `authorize`. If it is set, the admin routes require credentials on loopback too.
    */
   readonly token?: string | readonly string[] | undefined;
-  /** Decides each call, and names its caller. With it, administration needs credentials on loopback too. */
+  /**
+   * Authorizes each call, and identifies its caller. If it is set, the admin routes require credentials on loopback
+   * too.
+   */
   readonly authorize?: Authorize | undefined;
   /** The origins whose web pages may make calls, such as "https://shop.example.org", or "*" for all. */
   readonly allowedOrigins?: readonly string[] | undefined;
   /** Further names in the Host header, such as that of a proxy: "example.org", "*.example.org", or "*" for all. */
   readonly allowedHosts?: readonly string[] | undefined;
-  /** Requests a second from one address beyond loopback; 0 for no limit. Default 10,000. */
+  /** The rate limit per non-loopback client address, in requests per second; 0 for none. Default 10,000. */
   readonly clientRate?: number | undefined;
 }
 

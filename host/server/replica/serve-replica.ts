@@ -17,10 +17,10 @@ export type { ServedReplica };
 type AnyNames = Record<string, unknown>;
 
 /**
- * Serves a replica's probes and metrics, and the routes of `metalraft status`, `members`, `remove`, `transfer`, `snapshot` and `backup`.
- * With `calls`, it also serves commands, queries and live queries.
- * A member among boards gets its probes, metrics and calls, and the routes of `status`, `members` and `machine deploy`.
- * When the replica has stopped, the probes fail, and the port no longer keeps the process alive.
+ * Serves a replica's probes and metrics, and the routes of `metalraft status`, `members`, `remove`, `transfer`,
+ * `snapshot` and `backup`. With `calls`, it also serves commands, queries and live queries. For a `BoardMember`, it
+ * serves probes, metrics, calls, and the routes of `status`, `members` and `machine deploy`. When the replica has
+ * stopped, the probes fail, and the port no longer keeps the process alive.
  * @example
  * const served = await serveReplica(replica, { listen: "127.0.0.1:8201" });
  * await fetch(`${served.url}/readyz`);
