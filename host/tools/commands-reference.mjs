@@ -24,29 +24,36 @@ const block = (/** @type {string} */ text) => `\`\`\`text\n${text.trimEnd()}\n\`
 const lineOf = (command, option) => `${option.flags.padEnd(24)}  ${command.createHelp().optionDescription(option)}`;
 
 /**
+ * @typedef {object} FlagSet Flags that several commands share. A command that has all of them gets a link instead.
+ * @property {string} title
+ * @property {string} intro
+ * @property {readonly string[]} lines
+ */
+
+/**
  * Formats a command for the reference.
  * @param {Command} command
  * @param {string} name
- * @param {readonly string[]} connectionFlags Their lines. A command that has all of them gets a link instead.
+ * @param {readonly FlagSet[]} sets
  * @returns {string[]} Its section, and those of the commands below it.
  */
-function sectionsOf(command, name, connectionFlags) {
+function sectionsOf(command, name, sets) {
   const all = command.options.filter(({ hidden }) => !hidden);
-  const own = all.filter((option) => !connectionFlags.includes(lineOf(command, option)));
-  const connects = all.length - own.length === connectionFlags.length;
+  const shared = sets.filter(({ lines }) => lines.every((line) => all.some((each) => lineOf(command, each) === line)));
+  const own = all.filter((option) => !shared.some(({ lines }) => lines.includes(lineOf(command, option))));
   let text = "";
   const writeOut = (/** @type {string} */ piece) => {
     text += piece;
   };
   command
-    .configureHelp({ helpWidth: WIDTH, visibleOptions: () => (connects ? own : all) })
+    .configureHelp({ helpWidth: WIDTH, visibleOptions: () => own })
     .configureOutput({ writeOut, getOutHasColors: () => false })
     .outputHelp();
   return [
     `${name.includes(" ") ? "###" : "##"} ${name}\n`,
     block(text),
-    ...(connects ? ["It also takes the [connection flags](#connection-flags).\n"] : []),
-    ...command.commands.flatMap((each) => sectionsOf(each, `${name} ${each.name()}`, connectionFlags)),
+    ...shared.map(({ title }) => `It also takes the [${title.toLowerCase()} flags](#${title.toLowerCase()}-flags).\n`),
+    ...command.commands.flatMap((each) => sectionsOf(each, `${name} ${each.name()}`, sets)),
   ];
 }
 
@@ -59,16 +66,29 @@ export async function commandsReference() {
   const { program } = await import(pathToFileURL(join(ROOT, "dist/host/cli/program.js")).href);
   const load = async (/** @type {string} */ name) =>
     (await program([name])).commands.filter((command) => command.name() === name);
-  const connectionFlags = (await load("status")).flatMap((status) =>
-    status.options.filter(({ hidden, long }) => !hidden && long !== "--json").map((option) => lineOf(status, option)),
-  );
-  const listed = (await program([])).commands;
-  const rows = listed.map((command) => `| [\`${command.name()}\`](#${command.name()}) | ${command.description()} |`);
-  const sections = [
-    "## Connection flags\n\nCommands that call a running cluster share these flags:\n",
-    block(connectionFlags.join("\n")),
+  const linesOf = async (/** @type {string} */ name) =>
+    (await load(name)).flatMap((command) =>
+      command.options.filter(({ hidden }) => !hidden).map((each) => lineOf(command, each)),
+    );
+  const ofServe = await linesOf("serve");
+  const sets = [
+    { title: "Connection", intro: "Commands that call a running cluster", lines: await linesOf("status") },
+    {
+      title: "Server",
+      intro: "Commands that run key-value servers",
+      lines: (await linesOf("cluster")).filter((line) => ofServe.includes(line)),
+    },
   ];
+  const listed = (await program([])).commands;
+  const rows = [...new Set(listed.map((command) => command.helpGroup()))].map((group) => {
+    const names = listed.filter((command) => command.helpGroup() === group).map((command) => command.name());
+    return `| ${group.replace(/:$/, "") || "Other"} | ${names.map((name) => `[\`${name}\`](#${name})`).join(", ")} |`;
+  });
+  const sections = sets.flatMap(({ intro, lines, title }) => [
+    `## ${title} flags\n\n${intro} share these flags:\n`,
+    block(lines.join("\n")),
+  ]);
   for (const name of listed.map((command) => command.name()))
-    sections.push(...(await load(name)).flatMap((command) => sectionsOf(command, name, connectionFlags)));
-  return [FILE, [INTRO, "| command | |", "|---|---|", ...rows, "", ...sections].join("\n")];
+    sections.push(...(await load(name)).flatMap((command) => sectionsOf(command, name, sets)));
+  return [FILE, [INTRO, "| purpose | commands |", "|---|---|", ...rows, "", ...sections].join("\n")];
 }
