@@ -11,7 +11,6 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
-import { type AsyncContext, SHARED_CONTEXT } from "../../base/system.js";
 import { SMALL_BODY_BYTES, uploadTimeOf } from "../uploads.js";
 import { BUSY_SHARE, type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
 import { isTransient, isUnknownName } from "./errors.js";
@@ -285,14 +284,6 @@ export class Attempts {
     void sendRequest(this.endpoints, member, request, limit, connection, listener).then(end);
     return attempt;
   }
-}
-
-/**
- * The async context in which a request calls the application's `headers` and `fetch`. They may read a login from it, so
- * a request that carries several calls gets the context of none of them.
- */
-export function contextOf([first, second]: readonly { readonly context: AsyncContext }[]): AsyncContext {
-  return first !== undefined && second === undefined ? first.context : SHARED_CONTEXT;
 }
 
 /** An upload's extra ms. Behind a load balancer, probes may reach another member, so time is kept for a retry. */

@@ -5,13 +5,12 @@
  */
 
 import { yieldTick } from "../../base/runtime.js";
-import { type AsyncContext, captureContext } from "../../base/system.js";
 import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
 import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
 import { SMALL_BODY_BYTES } from "../uploads.js";
-import { Attempts, contextOf } from "./attempts.js";
+import { Attempts } from "./attempts.js";
 import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName } from "./errors.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
@@ -29,7 +28,6 @@ interface Pending {
   readonly timeout: number;
   readonly admission: Admission;
   readonly search: NameSearch;
-  readonly context: AsyncContext;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** The number of attempts that are in flight, or that ended without a definite response. */
@@ -81,7 +79,6 @@ export class CommandSender {
         timeout,
         admission,
         search: new NameSearch(this.endpoints, timeout),
-        context: captureContext(),
         resolve,
         reject,
         openAttempts: 0,
@@ -99,9 +96,7 @@ export class CommandSender {
       // The calls of one tick share a batch.
       await yieldTick(runtime);
       if (this.#pending.size === 0) break;
-      const batch = this.#nextBatch();
-      const send = () => (this.#session === 0 ? this.#openSession() : this.#sendBatch(batch));
-      const failure = await contextOf(batch).runInAsyncScope(send);
+      const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
       if (failure !== undefined) await this.#attempts.failed(failure, this.signal);
     }
     this.#attempts.abort();
@@ -123,8 +118,9 @@ export class CommandSender {
     return this.#session === 0 && "error" in reply && isTransient(reply) ? reply : undefined;
   }
 
-  /** Sends a batch of commands. Returns the failure if another attempt is needed. */
-  async #sendBatch(sent: readonly Pending[]): Promise<Failure | undefined> {
+  /** Sends the next batch of commands. Returns the failure if another attempt is needed. */
+  async #sendBatch(): Promise<Failure | undefined> {
+    const sent = this.#nextBatch();
     const batch: Batch = {
       session: this.#session,
       lowest: sent[0]?.sequence ?? 0,

@@ -8,11 +8,10 @@
  */
 
 import { yieldTick } from "../../base/runtime.js";
-import type { AsyncContext } from "../../base/system.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { RecentDelays } from "../../replica/calls/live/recent-delays.js";
 import { eventsOf } from "../event-stream.js";
-import { type AttemptRequest, Attempts, contextOf } from "./attempts.js";
+import { type AttemptRequest, Attempts } from "./attempts.js";
 import { busyTimeoutOf, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.js";
 import { LoginMonitor } from "./login-monitor.js";
@@ -49,7 +48,6 @@ export interface LiveQuery {
   readonly consistency: StreamQuery[2];
   readonly timeout: number;
   readonly search: NameSearch;
-  readonly context: AsyncContext;
   /** The latest result, as CBOR in base64; undefined before the first. */
   readonly latest: string | undefined;
   /** The stream that carries the query; undefined once the query has ended. */
@@ -220,7 +218,7 @@ export class LiveStream {
     this.#lastQueries = queries;
     this.#silenceAfterLag = undefined;
     [this.#request, this.#isOutdated] = [request, false];
-    const reply = await contextOf(queries).runInAsyncScope(() => this.attempts.send(this.#attemptRequestOf(request)));
+    const reply = await this.attempts.send(this.#attemptRequestOf(request));
     this.#request = undefined;
     if (request.replaced.signal.aborted) {
       const left = request.lastEventAt + request.silences.longest - this.endpoints.runtime.now();

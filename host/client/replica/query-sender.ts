@@ -1,7 +1,6 @@
 /** A client's queries and live queries. They change nothing, so they are simply sent again to the next member. */
 
 import { isError } from "../../base/realms.js";
-import { captureContext } from "../../base/system.js";
 import { StoppedError } from "../../node/errors.js";
 import { type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
 import { interruptible } from "../../replica/calls/live/interruptible.js";
@@ -120,7 +119,6 @@ export class QuerySender {
 /** The state of a live query between its stream and its reader. It keeps only the latest result. */
 class Watcher implements LiveQuery {
   readonly consistency: LiveQuery["consistency"];
-  readonly context = captureContext();
   latest: string | undefined;
   stream: LiveStream | undefined;
   failure: { readonly error: unknown } | undefined;

@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import * as v from "valibot";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../../host/client/replica/connect.js";
 import { callHandler, defineDurableMachine, defineMachine, startReplica } from "../../../../host/index.js";
 import type { Machine } from "../../../../host/machine/machine.js";
@@ -144,25 +144,19 @@ it("a port does not keep the request that has opened it", async () => {
   expect(await response.json()).toEqual({ result: "nobody" });
 });
 
-it("the headers of a client see a call that travels alone, and none of the calls that share a request", async () => {
-  const authorize = vi.fn(({ headers }: Request) => headers.get("user") ?? "");
-  const handler = callHandler(await startInRequest(who), { calls: true, authorize });
-  const client = connect<typeof who>("http://localhost", {
-    headers: () => ({ user: user() }),
-    fetch: (url, init) => handler(new Request(url, init)),
+it("the headers of a user's own client see that user, also for calls that share a request", async () => {
+  const handler = callHandler(await startInRequest(who), {
+    calls: true,
+    authorize: ({ headers }) => headers.get("user") ?? "",
   });
-  onTestFinished(() => client.close());
-  const loginsOf = async (calls: () => Promise<unknown>) => {
-    authorize.mockClear();
-    await calls();
-    return [...new Set(authorize.mock.results.map(({ value }) => value))];
-  };
-  const watch = async () => {
-    for await (const _ of client.watch.mine()) break;
-  };
-  expect(await loginsOf(() => asEach(() => client.queries.mine()))).toEqual(USERS);
-  for (const call of [async () => void (await client.commands.write("")), watch]) {
-    for (const name of USERS) expect(await loginsOf(() => request.run(name, call))).toEqual([name]);
-    expect(await loginsOf(() => asEach(call))).toEqual(["nobody"]);
-  }
+  const callers = await asEach(async () => {
+    const client = connect<typeof who>("http://localhost", {
+      headers: () => ({ user: user() }),
+      fetch: (url, init) => handler(new Request(url, init)),
+    });
+    onTestFinished(() => client.close());
+    const results = await Promise.all([client.commands.write(""), client.commands.write("")]);
+    return results.map(({ caller }) => caller);
+  });
+  expect(callers).toEqual(USERS.map((name) => [name, name]));
 });
