@@ -70,7 +70,7 @@ export function machineOptions(command: Command): Command {
       "--machine <file>",
       "simulate your own state machine: a module that exports machine, generate and invariants",
     )
-    .option("--failure <file>", "show a failing run of a machine in the explorer");
+    .option("--failure <file>", "open a saved failure of your state machine in the explorer");
 }
 
 export async function simulateMachine(
