@@ -7,7 +7,8 @@ import type { CheckName, HostCheck, HostSelection } from "./checks.js";
 import type { Finding } from "./finding.js";
 import type { HostMutant } from "./mutant.js";
 
-const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+/** A regular expression that matches the text. */
+export const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
 /** Thrown when a check fails without any mutant, so that it proves nothing. */
 export class BaselineError extends Error {}

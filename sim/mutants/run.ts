@@ -203,7 +203,8 @@ async function testAll(options: Options, origin: string, tell: (line: string) =>
       return checkHost(check, directory, selection, options.runs);
     }),
   );
-  const journal = new Journal(options.resume);
+  // A survivor is not recorded, because the interruption itself may have ended its checks.
+  const journal = new Journal<Outcome>(options.resume, ({ caughtBy }) => caughtBy !== null);
   const taskOf = (mutant: Mutant, kind: Outcome["kind"], test: () => Promise<Map<CheckName, Finding>>) => () =>
     journal.outcomeOf(mutant.name, () => outcomeOfRun(mutant, kind, test()));
   const tasks = [

@@ -93,6 +93,12 @@ export function prepareHosts(directory: string, origin: string, mutant: Mutant |
   for (const file of patchIn(directory, mutant)) buildIn(directory, file);
 }
 
+/** Replaces a source file in a checkout of {@link prepareHosts}, and builds it. */
+export function replaceSource(directory: string, file: string, source: string): void {
+  writeFileSync(join(directory, file), source);
+  buildIn(directory, file);
+}
+
 /** The options that compile each file by itself, as the build does: types are erased (isolatedModules). */
 const TRANSPILE: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2022,

@@ -86,7 +86,7 @@ it("a resumed run tests only the mutants that have not been caught", () =>
   inWorkshop(async (directory) => {
     const tested: string[] = [];
     const run = async (outcomes: readonly Outcome[]) => {
-      const journal = new Journal(join(directory, "journal.jsonl"));
+      const journal = new Journal<Outcome>(join(directory, "journal.jsonl"), ({ caughtBy }) => caughtBy !== null);
       const test = async (outcome: Outcome) => {
         tested.push(outcome.name);
         return outcome;
