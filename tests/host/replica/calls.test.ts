@@ -212,6 +212,16 @@ describe("commands", () => {
 });
 
 describe("queries", () => {
+  // Vitest fails the run at an unhandled rejection, which would end a member's process.
+  it("that are async fail, and leave no rejection unhandled", async () => {
+    const queries = { later: () => Promise.reject(new Error("too late")) };
+    const cluster = new VirtualCluster(1);
+    const [replica] = await cluster.startAll(
+      defineMachine({ name: "late", initial: () => ({}), commands: {}, queries }),
+    );
+    await expect(cluster.settle(replica.queries.later())).rejects.toThrow('query "later" is async');
+  });
+
   it("on a member that is cut off are local or have no result", async () => {
     const cluster = new VirtualCluster(3);
     const [leader, follower] = await cluster.startAll(journal);

@@ -63,6 +63,13 @@ describe("joining and leaving", () => {
     });
   });
 
+  it("a replica that has left does not start again", async () => {
+    const cluster = new VirtualCluster(3);
+    const [, follower] = await cluster.startAll(journal);
+    await cluster.settle(follower.leave());
+    await expect(cluster.start(journal, follower.id)).rejects.toThrow("has left its cluster");
+  });
+
   it("late copies of its requests do not add a replica again that has left", async () => {
     const cluster = new VirtualCluster(3);
     const [leader] = await cluster.startAll(journal);

@@ -8,7 +8,7 @@ import { DatabaseFile } from "../../../../host/machine/sqlite/database-file.js";
 import { type Statement, selectValue, storedIndexOf } from "../../../../host/machine/sqlite/driver.js";
 import { parseMigrations, runMigrations } from "../../../../host/machine/sqlite/schema/migration-list.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
-import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { type Database, openDatabase, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 
 beforeEach(({ skip }) => skip(...WITHOUT_SQLITE));
 
@@ -159,6 +159,31 @@ describe("a shared transaction", () => {
       await expect(run(`${add(3)}; ${add(1)}`, kind)).rejects.toThrow("UNIQUE");
     });
     expect(stateOf(outside)).toBe("2: users 1,2, 1 orders");
+  });
+
+  it("runs again if a command has replaced it by a transaction of its own", async () => {
+    const { file, outside, run, transactions } = await open();
+    await transactions.batch(async () => {
+      await run(add(2));
+      await run(() => void file.writer.raw.exec(`ROLLBACK; BEGIN; ${add(3)}`));
+    });
+    expect(stateOf(outside)).toBe("3: users 1,2,3, 1 orders");
+  });
+
+  it("runs again if a SQL function has rolled it back, and keeps no write twice", async ({ skip }) => {
+    skip(SQLITE_DRIVER !== "node:sqlite", "better-sqlite3 lets no SQL function run statements");
+    const { db, file, outside, run, transactions } = await open();
+    const { raw } = file.writer;
+    Object(db).function("give_up", () => void raw.exec("ROLLBACK"));
+    await transactions.batch(async () => {
+      await run(add(2));
+      await run(() => {
+        db.prepare("SELECT give_up()").get();
+        // If the loss went unnoticed until later, this write would be committed now, and again in the second run.
+        raw.exec("INSERT INTO orders VALUES (1)");
+      });
+    });
+    expect(stateOf(outside)).toBe("3: users 1,2, 2 orders");
   });
 
   it.each(["between two entries", "at its end"])("that is lost %s is never taken for committed", async (when) => {

@@ -3,6 +3,7 @@ import type { Admission } from "../../../../host/replica/calls/limits.js";
 import { Submitter } from "../../../../host/replica/calls/submitter.js";
 import { NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
 import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
+import { SESSION_WINDOW } from "../../../../host/replica/state/interpreter.js";
 
 const settle = () => new Promise(setImmediate);
 
@@ -29,7 +30,7 @@ function follower() {
     limits: { enter: (call: Admission) => calls.push(call), release: () => undefined },
     activationFailure: () => undefined,
     describeOutage: () => "",
-    runtime: { after: (_ms: number, task: () => void) => queueMicrotask(task) },
+    runtime: { after: (_ms: number, task: () => void) => queueMicrotask(task), random: () => 0.5 },
   } as never);
   submitter.session = 7;
   const submit = (name: string) => {
@@ -61,6 +62,40 @@ it("sends only the unsent commands in a new session, if a snapshot lacks the old
   submitter.session = 8;
   await settle();
   expect(sent()).toEqual(["sent", "unsent"]);
+});
+
+describe("a waiting command is sent without a further call", () => {
+  it("when its session has been evicted, and a new one is open", async () => {
+    const { batches, sent, submit, submitter } = follower();
+    submit("a");
+    await settle();
+    batches[0]?.respond();
+    await settle();
+    submitter.evicted(7);
+    await settle();
+    batches[1]?.respond();
+    await settle();
+    submitter.registered("1/0.5", 8);
+    await settle();
+    expect(sent()).toEqual(["a", "", "a"]);
+  });
+
+  it.each(["completes", "expires"])("when the session's window is full, and its first command %s", async (how) => {
+    const { batches, calls, sent, submit, submitter } = follower();
+    for (let count = 0; count < SESSION_WINDOW; count++) submit("early");
+    submit("last");
+    await settle();
+    // Each response brings the next batch.
+    for (const { respond } of batches) {
+      respond();
+      await settle();
+    }
+    expect(sent().join()).not.toContain("last");
+    if (how === "completes") submitter.completed(1, { result: undefined });
+    else calls[0]?.expire("its time is up");
+    await settle();
+    expect(sent().at(-1)).toBe("last");
+  });
 });
 
 describe("a command that expires while its batch is in flight", () => {

@@ -81,6 +81,21 @@ it("a new member needs the active bundle, and copies what it cannot replay", asy
   expect(await cluster.queryAll("all")).toEqual(["a,b", "a,b", "a,b", "a,b"]);
 });
 
+it("a new member does not replay the commands from before the first bundle with its own code", async () => {
+  const cluster = new Bundled(3);
+  const { bundle: _, ...unbundled } = list("program");
+  await cluster.startAll(unbundled as Machine);
+  await cluster.command(1, "add");
+  await cluster.crash(1, 2, 3);
+  await cluster.startAll(list("program"));
+  await cluster.sleep(1000);
+  await cluster.crash(1, 2, 3);
+  await cluster.startAll(list("b"));
+  await cluster.sleep(1000);
+  await cluster.start(list("b"), 4, { contact: 1 });
+  expect(await cluster.queryAll("all")).toEqual(Array(4).fill("program"));
+});
+
 it("a member that has lost the active bundle stops, and names it", async () => {
   const cluster = new Bundled(3);
   await cluster.startAll(list("a"));
@@ -90,6 +105,17 @@ it("a member that has lost the active bundle stops, and names it", async () => {
   await cluster.start(list("b"), 3);
   await cluster.until(() => cluster.failures.length > 0);
   expect(String(cluster.failures.splice(0))).toContain("the cluster runs bundle a, which this member lacks");
+});
+
+it("a lone member that has lost the active bundle activates its own", async () => {
+  const cluster = new Bundled(1);
+  await cluster.startAll(list("a"));
+  await cluster.command(1, "add");
+  await cluster.stop(1);
+  cluster.kept.delete(1);
+  await cluster.start(list("b"), 1);
+  await cluster.command(1, "add");
+  expect([await cluster.queryAll("all"), cluster.failures]).toEqual([["a,b"], []]);
 });
 
 it("a start loads only the bundles that its state or its log needs", async () => {

@@ -2,7 +2,18 @@
 
 import { describe, expect, test } from "vitest";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
-import { entry, Reports } from "../../../../sim/conformance/log-model.js";
+import { Random } from "../../../../sim/base/random.js";
+import {
+  after,
+  EMPTY,
+  entry,
+  type LogModel,
+  lastOf,
+  perform,
+  Reports,
+  split,
+  type Write,
+} from "../../../../sim/conformance/log-model.js";
 import { FaultyDisk } from "../faulty-disk.js";
 
 const DIRECTORY = "/log";
@@ -29,6 +40,50 @@ test.each([
   const salvage = await storage.repair.salvage();
   expect(await salvage.survey(0)).toMatchObject(expected);
   salvage.release();
+});
+
+/** A write that fits the log. Terms rise along the log, and each truncation is followed by a new term. */
+function randomWrites(random: Random, model: LogModel): Write[] {
+  const newTerm = { kind: "hardState", term: model.term + 1, vote: random.between(1, 3) } as const;
+  const index = model.compacted + 1 + random.below(model.entries.length + 1);
+  const kind = random.below(8);
+  if (kind === 0 || model.term === 0) return [newTerm];
+  if (kind <= 2 && index <= lastOf(model)) return [newTerm, { kind: "truncate", from: index }];
+  if (kind === 3) return [{ kind: "compact", index }];
+  const entries = Array.from({ length: random.between(1, 4) }, () => entry(model.term, 24, random.below(200)));
+  return [{ kind: "append", entries }];
+}
+
+test("a scan finds the vote and exactly the entries that any writes have left", async () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const random = new Random(seed);
+    const disk = new FaultyDisk(512);
+    const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
+    const reports = new Reports();
+    await storage.open(reports);
+    let model = EMPTY;
+    for (let step = 0; step < 15; step++) {
+      for (const write of randomWrites(random, model)) {
+        perform(storage, model, write);
+        model = after(model, write);
+      }
+      storage.sync();
+      await reports.settled(storage);
+    }
+    // Without the side files, the records alone must tell.
+    const files = new Map([...disk.contents()].filter(([name]) => name.endsWith(".log")));
+    await storage.close();
+    const copy = new WalStorage({ directory: DIRECTORY, fileSystem: FaultyDisk.of(files, 512).mount() });
+    const scan = await (await copy.repair.salvage()).survey(model.compacted);
+    const entries = scan.spans.flatMap((span) =>
+      Array.from({ length: span.last - span.first + 1 }, (_, at) => span.first + at)
+        .filter((index) => index > model.compacted)
+        .map((index) => Uint8Array.from(split(scan.read(span, index))[0] ?? [])),
+    );
+    const { compacted, damage, head, term, vote } = scan;
+    expect({ term, vote, compacted, entries }, `seed ${seed}`).toEqual(model);
+    expect([head.index, damage], `seed ${seed}`).toEqual([lastOf(model), []]);
+  }
 });
 
 test("without side files, only its own entries identify a corrupt last record", async () => {

@@ -81,3 +81,22 @@ test.each([
   await expect(storage.open(new Reports())).rejects.toThrow(hint);
   expect((await (await storage.repair.salvage()).survey(0)).damage.join()).toMatch(hint);
 });
+
+test("the checkpoint follows commits that always lag behind the writes, and so shows a lost end", async () => {
+  const disk = new FaultyDisk(512);
+  const storage = new WalStorage({ directory: "/log", fileSystem: disk.mount() });
+  const reports = new Reports();
+  await storage.open(reports);
+  storage.writeHardState({ term: 1, vote: 1 });
+  let half: Files = new Map();
+  for (let index = 1; index <= ENTRIES; index++) {
+    storage.append(index, entry(1, 1200, index));
+    storage.sync();
+    await reports.settled(storage);
+    storage.repair.committed(index - 1);
+    if (index === ENTRIES / 2) half = disk.contents();
+  }
+  const killed = disk.contents();
+  await storage.close();
+  await expect(storageOf(mixed(half, killed, /checkpoint/)).open(new Reports())).rejects.toThrow("damage");
+});
