@@ -76,7 +76,8 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
     const step = taking.next();
     if (step.done === true) return step.value;
     await new Promise((resolve) => setTimeout(resolve, step.value));
-    if (waiting.signal?.aborted === true)
+    // Only a wait is cancelled. After a step of 0 ms, the lock's file may exist.
+    if (step.value > 0 && waiting.signal?.aborted === true)
       throw new StorageError(`the wait for the directory ${directory} was cancelled`);
   }
 }

@@ -37,6 +37,11 @@ it("the wait for another container has a notice, and ends on the signal", async 
   expect(onNotice.mock.calls).toEqual([[{ kind: "lock-waits", message: expect.stringContaining("(old-container)") }]]);
 });
 
+it("the signal ends no start that waits for nothing", async () => {
+  const replica = await startReplica(journal, { data: temporaryDirectory(), signal: AbortSignal.abort() });
+  expect(await replica.commands.add("a").finally(() => replica.stop())).toBe(1);
+});
+
 it("the error tells a reloaded module from another process", async () => {
   const data = temporaryDirectory();
   const old = await startReplica(journal, { data });
