@@ -61,6 +61,19 @@ exhaustiveTest.each([
   expect(seen).toEqual(Object.fromEntries(steps.map((step, at) => [step, expected(at + 1)])));
 });
 
+it("Bun 1.3: a command may give run a script with a transaction of its own", async () => {
+  const source = `${IMPORTS} ${DRIVER}
+    const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),
+      migrations: ["CREATE TABLE t (a)"],
+      commands: { add: (db) => db.run("BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (2); COMMIT;") },
+      queries: { count: (db) => db.query("SELECT count(*) AS n FROM t").get().n } }), { data: "data" });
+    await replica.commands.add();
+    console.log(await replica.queries.count());
+    await replica.stop();`;
+  const { directory } = new Project().write({ "main.mjs": source });
+  expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toBe("2");
+});
+
 it.each(["Bun 1.3", "Bun"] as const)("%s: a script fails at its first error, and a correct one runs", async (name) => {
   const source = `${IMPORTS} ${DRIVER}
     const first = "CREATE TABLE users (mail); INSERT INTO users VALUES ('ada'), ('ada');";

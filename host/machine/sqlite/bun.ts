@@ -13,14 +13,16 @@ function isBunBefore(release: string): boolean | undefined {
 /**
  * Makes a script fail at its first error. Before Bun 1.5, `exec` and `run` ignore the error of a statement if any text
  * follows its semicolon, so each statement runs by itself.
+ * @returns whether the driver needs that
  */
-export function exposeScriptErrors(db: SqliteDatabase): void {
-  if (!isBunBefore("1.5")) return;
+export function exposeScriptErrors(db: SqliteDatabase): boolean {
+  if (!isBunBefore("1.5")) return false;
   for (const method of ["exec", "run"]) {
     const execute: Execute | undefined = Reflect.get(db, method)?.bind(db);
     if (execute === undefined) continue;
     const inParts: Execute = (sql, ...parameters) => {
-      const [first = sql, ...others] = typeof sql === "string" ? splitScript(sql).filter(outline) : [];
+      if (typeof sql !== "string" || !sql.includes(";")) return execute(sql, ...parameters);
+      const [first = sql, ...others] = splitScript(sql).filter(outline);
       // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
       return others.reduce(
         (before, part) => {
@@ -34,6 +36,7 @@ export function exposeScriptErrors(db: SqliteDatabase): void {
     };
     Reflect.set(db, method, inParts);
   }
+  return true;
 }
 
 /**

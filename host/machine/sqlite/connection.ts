@@ -66,19 +66,13 @@ export class Connection<Database extends SqliteDatabase> {
   readonly #notices = new Map<StoreNotice["kind"], StoreNotice>();
 
   constructor(readonly db: Database) {
-    exposeScriptErrors(db);
+    const splitsScripts = exposeScriptErrors(db);
     const prepare: (sql: string, ...rest: unknown[]) => Statement = db.prepare.bind(db);
     const exec: (sql: string, ...rest: unknown[]) => unknown = db.exec.bind(db);
     this.raw = { exec, prepare };
     this.#canCache = canCacheStatements(db);
     this.#allowsNesting = !(this.#canCache && "unsafeMode" in db);
-    db.exec = (text, ...rest) => {
-      if (!this.#isWriting) return this.#runScript(text, (part) => exec(part, ...rest));
-      const sql = this.#admit(text);
-      return this.#guard(sql, () =>
-        exec(sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`), ...rest),
-      );
-    };
+    db.exec = (text, ...rest) => this.#exec(text, (sql) => exec(sql, ...rest));
     db.prepare = (text, ...rest) => {
       // Also in a query: a command may take the statement from a cache.
       const sql = this.#admit(text);
@@ -91,9 +85,11 @@ export class Connection<Database extends SqliteDatabase> {
     };
     // These use neither `exec` nor `prepare`: the first is of better-sqlite3, the second of Bun.
     this.#wrapSql("pragma", (text, call) => this.#guard(this.#describe(`PRAGMA ${text}`), () => call(text)));
-    this.#wrapSql("run", (text, call) =>
-      this.#isWriting ? this.#guard(this.#describe(text), () => call(text)) : this.#runScript(text, call),
-    );
+    this.#wrapSql("run", (text, call) => {
+      // An older Bun hides the error of a script's BEGIN, so programs that rely on it need a savepoint in its place.
+      if (!this.#isWriting || (splitsScripts && text.includes(";"))) return this.#exec(text, call);
+      return this.#guard(this.#describe(text), () => call(text));
+    });
   }
 
   get isClosed(): boolean {
@@ -302,6 +298,15 @@ export class Connection<Database extends SqliteDatabase> {
   #describe(text: string, begins = false): Sql {
     this.hasSeenRollback ||= ROLLS_BACK.test(text);
     return { text, isStructural: STRUCTURAL.test(text), begins };
+  }
+
+  /** Runs a script of the application. In a command, its own transactions become savepoints. */
+  #exec(text: string, exec: (text: string) => unknown): unknown {
+    if (!this.#isWriting) return this.#runScript(text, exec);
+    const sql = this.#admit(text);
+    return this.#guard(sql, () =>
+      exec(sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`)),
+    );
   }
 
   /** Runs a script. Outside of a transaction, each of its statements is checked by itself. */
