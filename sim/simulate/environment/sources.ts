@@ -50,13 +50,13 @@ export async function intercepted<Result>(work: () => Promise<Result>): Promise<
 }
 
 /**
- * Jest and Vitest's VM pools copy the exports of Node's modules, so no patch reaches a named import. A test in CommonJS,
- * which is then the main module, gets the patched modules themselves.
+ * Jest, Vitest's VM pools and Deno copy the exports of Node's modules, so no patch reaches a named import. A test in
+ * CommonJS, which is then the main module, gets the patched modules themselves.
  */
 function warnOfRealImports(): void {
   if (hasWarned || hostname === os.hostname || createRequire(process.execPath).main) return;
   hasWarned = true;
-  const problem = "in this test runner, simulate cannot reach named imports from node:os, node:crypto and node:timers";
+  const problem = "simulate cannot reach named imports from node:os, node:crypto and node:timers here";
   warn("real-imports", `${problem}: use default imports, as in import timers from "node:timers/promises"`);
 }
 
