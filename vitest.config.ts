@@ -32,6 +32,8 @@ const APART = [
   "tests/host/replica/faulty-code/watchdog.test.ts",
   // A socket that another file has left open could wake a handler up, so `simulate` would wait for ever.
   "tests/sim/simulate/hangs.test.ts",
+  // It imports the library anew, which vitest can do only with the sources.
+  "tests/host/replica/start/fake-timers.test.ts",
   // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
   "tests/host/transport/tls-memory.long.test.ts",
   "tests/host/kv/memory.long.test.ts",

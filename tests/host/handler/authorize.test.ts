@@ -1,8 +1,9 @@
 import { format } from "node:util";
-import { describe, expect, expectTypeOf, it, vi } from "vitest";
+import { describe, expect, expectTypeOf, it } from "vitest";
 import type { Reply } from "../../../host/client/replica/protocol.js";
 import { type Authorize, callHandler, type RequestedCall } from "../../../host/index.js";
 import { encodeData } from "../../../host/machine/codec.js";
+import { serveReplica } from "../../../host/server/replica/serve-replica.js";
 import { identified } from "../replica/identified.js";
 import { ADAPTERS, eventsIn, replyOf, type Served, serve, streamOf } from "./adapters.js";
 
@@ -196,12 +197,11 @@ describe("callHandler", () => {
 
   it("tells a replica of another copy of the library from a lookalike, as serveReplica does", async () => {
     const { replica } = await serve("callHandler");
-    vi.resetModules();
-    const { callHandler: otherHandler } = await import("../../../host/handler/call-handler.js");
-    const { serveReplica } = await import("../../../host/server/replica/serve-replica.js");
-    expect(() => otherHandler(replica, { calls: true })).toThrow("comes from another copy of metalraft");
-    await expect(serveReplica(replica, { listen: "127.0.0.1:0" })).rejects.toThrow("another copy");
-    expect(() => otherHandler({ ...replica }, { calls: true })).toThrow("await startReplica()");
+    const otherClass = Object.create(null, Object.getOwnPropertyDescriptors(Object.getPrototypeOf(replica)));
+    const foreign = Object.assign(Object.create(otherClass), replica);
+    expect(() => callHandler(foreign, { calls: true })).toThrow("comes from another copy of metalraft");
+    await expect(serveReplica(foreign, { listen: "127.0.0.1:0" })).rejects.toThrow("another copy");
+    expect(() => callHandler({ ...replica }, { calls: true })).toThrow("await startReplica()");
   });
 
   it("names a mistake in its arguments", async () => {
