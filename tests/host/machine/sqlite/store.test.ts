@@ -1,8 +1,10 @@
 /** The rules of `sqliteStore` one by one, without a replica around it. Each has a mutant. */
 
+import fs from "node:fs";
 import { writeFile } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { TransactionKind } from "../../../../host/machine/machine.js";
 import { DatabaseFile } from "../../../../host/machine/sqlite/database-file.js";
 import { type Statement, selectValue, storedIndexOf } from "../../../../host/machine/sqlite/driver.js";
@@ -258,6 +260,16 @@ describe("the statement cache", () => {
     });
   });
 
+  it("keeps the mode of a shared statement that needs a compilation of its own", async () => {
+    const { db, run } = await open();
+    const mode = "safeIntegers" in db.prepare("SELECT 1") ? "safeIntegers" : "setReadBigInts";
+    await run(() => {
+      const statements: Statement[] = [1, 2].map(() => db.prepare("SELECT id FROM users"));
+      for (const statement of statements) Object(statement)[mode](true);
+      for (const statement of statements) expect([...(statement.iterate?.() ?? [])]).toEqual([{ id: 1n }]);
+    });
+  });
+
   it("forgets a statement whose table is dropped", async () => {
     const { db, run } = await open();
     for (let use = 0; use < 2; use++) await run(() => void db.prepare("SELECT * FROM orders"));
@@ -276,6 +288,25 @@ describe("the statement cache", () => {
       expect([(earlier ?? prepare()).get(), rows?.next().value]).toEqual([{ id: 1 }, { id: 2 }]);
     });
   });
+});
+
+it.each([
+  ["is skipped if it would keep the rowids", "id INTEGER PRIMARY KEY", 2],
+  ["is tried if it would change rowids, as it does on the other members", "id", 1],
+])("a VACUUM that seems to lack room %s", async (_, column, rowid) => {
+  const { outside, run } = await open();
+  await run(`CREATE TABLE notes (${column}); INSERT INTO notes VALUES (1), (2); DELETE FROM notes WHERE id = 1`);
+  await run("CREATE TABLE dropped AS SELECT zeroblob(100000); DROP TABLE dropped");
+  const full = { ...fs.statfsSync("."), bavail: 0 };
+  const spy = vi.spyOn(fs, "statfsSync").mockReturnValue(full);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  await run("VACUUM");
+  const hasFreePages = Number(selectValue(outside, "PRAGMA freelist_count")) > 10;
+  expect([selectValue(outside, "SELECT rowid FROM notes"), hasFreePages]).toEqual([rowid, rowid === 2]);
 });
 
 describe("an image", () => {

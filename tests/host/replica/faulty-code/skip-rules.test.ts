@@ -6,7 +6,7 @@ import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { decodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
-import { entryIn } from "../../../../host/replica/state/skip-rules.js";
+import { entryIn, SkipRules } from "../../../../host/replica/state/skip-rules.js";
 import { Skips } from "../../../../host/replica/state/skips.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
 import { type Ledger, ledgers } from "../machines.js";
@@ -403,4 +403,14 @@ it("a command is skipped after all if the only member that has finished it is re
   expect(cluster.failures).toEqual([]);
   expect(await cluster.queryAll("lines")).toEqual([["first"], ["first"]]);
   expect(cluster.told).toContain("The member that had finished it is gone");
+});
+
+it("a loaded state replaces this member's skips up to its index, and leaves the later ones", () => {
+  const record = {
+    facts: { skipRules: { 4: 40, 5: 50, 6: 60 } },
+    update: async (change: object) => void Object.assign(record.facts, change),
+  };
+  const rules = new SkipRules(record);
+  rules.load(5, [{ index: 3, seed: 30, command: "add", bundle: FAULTY }]);
+  expect([3, 4, 5, 6].filter((index) => rules.isGranted(index, 10 * index))).toEqual([3, 6]);
 });

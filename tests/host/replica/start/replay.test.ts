@@ -113,3 +113,22 @@ it("a leader admits no earlier bundle while it replays an activation that follow
   await expect(cluster.start(bundled("a"), 4, { contact: 1 })).rejects.toThrow("the cluster runs bundle b");
   expect(cluster.member(1).members).toHaveLength(3);
 });
+
+it("a local query does not run the code of previous on a store that is already migrated", async () => {
+  const [cluster, fileOf] = [new Deployment(3), ledgers()];
+  const previous = shop(fileOf, undefined, { queries: { code: () => 1 } }) as Machine;
+  const active = shop(fileOf, undefined, { queries: { code: () => 2 }, version: 2, previous, migrate() {} }) as Machine;
+  await cluster.startAll(previous);
+  await cluster.command(1, "add", "first");
+  await cluster.settle(cluster.member(1).node.snapshot());
+  await cluster.crash(...cluster.ids);
+  await cluster.startAll(active);
+  await cluster.until(() => cluster.versions.every((version) => version === 2));
+  await cluster.crash(...cluster.ids);
+  // Alone, the member cannot learn that the activation is committed.
+  const { queries } = await cluster.start(active, 1);
+  const code = queries["code"]?.(undefined, { consistency: "local" });
+  await cluster.sleep(500);
+  await cluster.start(active, 2);
+  expect(await cluster.settle(Promise.resolve(code))).toBe(2);
+});

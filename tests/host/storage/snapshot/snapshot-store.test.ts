@@ -4,10 +4,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
 import { DiskSnapshotStore } from "../../../../host/storage/snapshot/disk.js";
+import { SnapshotFile } from "../../../../host/storage/snapshot/file.js";
 import { BLOCK_BYTES } from "../../../../host/storage/snapshot/format.js";
 import { MemorySnapshotStore } from "../../../../host/storage/snapshot/memory.js";
 import type { SnapshotStore } from "../../../../host/storage/snapshot/store.js";
+import { sealedFile } from "../../../../host/storage/snapshot/stream.js";
 import { StorageError } from "../../../../host/traits/storage.js";
 import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
@@ -234,4 +237,14 @@ describe("crashes", () => {
       expect(calls).toBeLessThan(20);
     }
   });
+});
+
+test("the file that etcdctl saves, with its digest, opens as a backup, but not as a store's snapshot", () => {
+  const info = { index: 7, term: 2, bytes: BLOCK_BYTES + 1 };
+  const name = join(directory, "backup");
+  writeFileSync(name, Buffer.concat([...sealedFile(info, [imageOf(info.bytes)])]));
+  const backup = SnapshotFile.open(new NodeFileSystem(), name);
+  backup.close();
+  expect(backup.info).toEqual(info);
+  expect(() => SnapshotFile.open(new NodeFileSystem(), name, info.index)).toThrow("bytes but should have");
 });

@@ -5,6 +5,7 @@ import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import { Random } from "../../../../sim/base/random.js";
 import {
   after,
+  concat,
   EMPTY,
   entry,
   type LogModel,
@@ -158,6 +159,27 @@ describe("the last batch of a killed node", () => {
   test("is torn if it alone is zeros", async () => {
     const found = await scanAfter((bytes, batch) => bytes.fill(0, batch));
     expect(found).toMatchObject({ head: { index: 1, term: 1 }, damage: [] });
+  });
+
+  test("does not end the log if the damaged segment has no room for it", async () => {
+    const disk = new FaultyDisk(512);
+    const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
+    const reports = new Reports();
+    await storage.open(reports);
+    storage.writeHardState({ term: 1, vote: 2 });
+    const segment = `${DIRECTORY}/wal-0000000001.log`;
+    const segments: Uint8Array[] = [];
+    for (const entries of [[entry(1, 500, 1)], Array<Uint8Array>(100).fill(entry(1, 8, 1))]) {
+      storage.append(segments.length + 1, concat(entries));
+      storage.sync();
+      await reports.settled(storage);
+      segments.push(disk.contents().get(segment) as Uint8Array);
+    }
+    // The power has failed after the write of last-batch. Only the start of the batch is there, and it is garbage.
+    const files = disk.contents().set(segment, concat([segments[0] as Uint8Array, new Uint8Array(200).fill(0xa5)]));
+    await storage.close();
+    const killed = new WalStorage({ directory: DIRECTORY, fileSystem: FaultyDisk.of(files, 512).mount() });
+    expect((await (await killed.repair.salvage()).survey(0)).head.index).toBeLessThan(101);
   });
 
   test("may have entries after a leader's snapshot whose file is gone", async () => {

@@ -1,6 +1,7 @@
 /** Side files that are older or newer than the segments. */
 
 import { describe, expect, test } from "vitest";
+import { WINDOW_BYTES } from "../../../../host/storage/wal/file-window.js";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import { entry, Reports } from "../../../../sim/conformance/log-model.js";
 import { FaultyDisk } from "../faulty-disk.js";
@@ -99,4 +100,20 @@ test("the checkpoint follows commits that always lag behind the writes, and so s
   const killed = disk.contents();
   await storage.close();
   await expect(storageOf(mixed(half, killed, /checkpoint/)).open(new Reports())).rejects.toThrow("damage");
+});
+
+test("without side files, a long run of zeros before an intact batch does not pass for a torn write", async () => {
+  const disk = new FaultyDisk(512);
+  const storage = new WalStorage({ directory: "/log", fileSystem: disk.mount() });
+  const reports = new Reports();
+  await storage.open(reports);
+  storage.writeHardState({ term: 1, vote: 1 });
+  for (const [at, bytes] of [1200, 3 * WINDOW_BYTES, 1200].entries()) {
+    storage.append(at + 1, entry(1, bytes, 1));
+    storage.sync();
+    await reports.settled(storage);
+  }
+  await storage.close();
+  const segment = (disk.contents().get(SEGMENT) as Uint8Array).fill(0, 1024, 2 * WINDOW_BYTES);
+  await expect(storageOf(new Map([[SEGMENT, segment]])).open(new Reports())).rejects.toThrow("says was durable");
 });
