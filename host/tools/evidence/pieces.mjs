@@ -17,14 +17,15 @@ const DAY_MINUTES = 1440;
 const REPLICA_RUNS = "2000";
 const BOARD_RUNS = "1200";
 const CLI = "dist/host/cli/main.js";
+const CPU_TIME = "./host/tools/evidence/cpu-time.mjs";
 const MUTANTS = "host/tools/mutants.mjs";
 
 /**
  * @typedef {object} Production
  * @property {string} jobs the number of workers
  * @property {string} scratch a directory for intermediate files, from the root
- * @property {number} seed the first seed of replicas and boards, which follows from the commit
- * @property {string | undefined} runs their number of runs, unless it is the usual one
+ * @property {number} seed the first seed of a campaign, which follows from the commit
+ * @property {string | undefined} runs the number of runs of replicas or boards, unless it is the usual one
  * @property {(name: string, args: string[], result?: RegExp) => Promise<string>} run runs Node with arguments and
  *   returns its standard output, which is also kept in `scratch` under the name. A step that has finished on this core
  *   and commit is not repeated. A step that fails has finished too if its output matches `result`.
@@ -43,7 +44,7 @@ const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
 const ABOUT = {
   campaign: `A *campaign* runs [the simulator](../internals/testing.md#campaigns) on one seed after another. Each run
 injects random faults into a cluster, checks Raft's rules after every step, and then checks that the cluster recovers.
-**The last line of the output is the result.**
+**The output ends with the result and the CPU time.**
 
 An *action* is one step, such as a delivered message or a crash. A run is *inert* if it committed too little to test
 much. The two lists count how often each fault was injected, and how often each rare situation was reached.`,
@@ -111,9 +112,9 @@ export const PIECES = [
     name: "campaign",
     title: "A campaign of 60 minutes",
     isOfCore: true,
-    produce: async ({ jobs, run, scratch }) => {
-      const flags = `--campaign --minutes 60 --seed 1000000 --verbose --jobs ${jobs}`.split(" ");
-      const output = await run("campaign", [CLI, "sim", ...flags, "--out", `${scratch}/failures`]);
+    produce: async ({ jobs, run, scratch, seed }) => {
+      const flags = `--campaign --minutes 60 --seed ${seed} --verbose --jobs ${jobs} --out ${scratch}/failures`;
+      const output = await run("campaign", ["--import", CPU_TIME, CLI, "sim", ...flags.split(" ")]);
       return `${ABOUT.campaign}\n\n${block(output)}`;
     },
   },
