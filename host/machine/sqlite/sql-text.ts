@@ -6,7 +6,7 @@ const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
 const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
-const TRIGGER = /^CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
+const TRIGGER = /^(EXPLAIN\s+(QUERY\s+PLAN\s+)?)?CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
 /** Splits a script into statements, which give the script again if joined with semicolons. A trigger is one part. */
 export function splitScript(sql: string): string[] {

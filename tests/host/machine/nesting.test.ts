@@ -19,6 +19,8 @@ it.each([
   'SELECT "a; END; b", [c; END; d] FROM t -- ; COMMIT',
   "SAVEPOINT a; ROLLBACK TO a; ROLLBACK TRANSACTION TO a",
   "SELECT CASE WHEN 1 THEN 2 END; VACUUM INTO 'copy.db'",
+  "EXPLAIN CREATE TRIGGER g BEFORE DELETE ON t BEGIN SELECT 1; END",
+  "explain query plan create temp trigger g before delete on t begin select 1; end",
 ])("leaves %j alone", (sql) => {
   expect(nest(sql)).toBe(sql);
 });
