@@ -6,6 +6,7 @@
  * leader.
  */
 
+import { setTimeout as pause } from "node:timers/promises";
 import { MEMBERS_PATH, type MembersBody, TRANSFER_PATH, type TransferredBody } from "../../client/admin-body.js";
 import { AdminCluster, MEMBERS, SPARE } from "./admin-cluster.js";
 import { type BenchResult, timed } from "./result.js";
@@ -148,10 +149,6 @@ async function caughtUp(cluster: AdminCluster): Promise<void> {
     if (members.some(({ id, match }) => id === SPARE && match === max)) return;
     await pause(CATCH_UP_POLL_MS);
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 function at(sorted: Float64Array, part: number): number {

@@ -3,6 +3,7 @@
  * the process that started it, and ends when that closes.
  */
 
+import { setTimeout as pause } from "node:timers/promises";
 import { reasonOf } from "../../base/fs-errors.js";
 import { GroupHost } from "../../groups/host.js";
 import { GroupWal } from "../../groups/wal/wal.js";
@@ -124,10 +125,6 @@ async function respond(ask: Ask): Promise<Payload> {
   if (ask.ask === "load") return running.load(ask);
   await running.stop();
   return undefined;
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
 }
 
 async function reply({ ask, number }: Question): Promise<Reply> {

@@ -17,6 +17,7 @@ import { removeTree } from "../../base/file-tree.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { deployedFile } from "../../boards/deployment/machine-files.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
+import { MAX_PORT } from "../../transport/address.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { readMachineFile } from "../../wasm-machine/file.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
@@ -30,7 +31,6 @@ const KEY_FILE = "datagram.key";
 const BOARDS = 3;
 const FIRST_HTTP_PORT = 8101;
 const FIRST_UDP_PORT = 7401;
-const MAX_PORT = 65535;
 
 const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_PORT));
 const id = v.pipe(v.number(), v.integer(), v.minValue(1));

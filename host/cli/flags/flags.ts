@@ -7,14 +7,13 @@ import * as v from "#included/valibot";
 import { isInstance } from "../../base/realms.js";
 import { checkMember, type MemberSpec, parseClusterName } from "../../server/lifecycle/cluster-spec.js";
 import { TransportError } from "../../traits/transport.js";
-import { parseAddress, type SocketAddress } from "../../transport/address.js";
+import { MAX_PORT, parseAddress, type SocketAddress } from "../../transport/address.js";
 
 /** A member as written on the command line. */
 export type MemberFlag = MemberSpec;
 export { formatMember } from "../../server/lifecycle/cluster-spec.js";
 
 const MAX_ID = 0xffffffff;
-const MAX_PORT = 65535;
 const MEMBER = /^(\d+)=([^,]+)(?:,http=(?:http:\/\/)?([^,]+?)\/?|(,board))(,witness)?(?:,priority=([^,]*))?$/;
 const MAX_PRIORITY = 255;
 

@@ -2,10 +2,8 @@
 
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
-import { formatAddress, type SocketAddress } from "../../transport/address.js";
+import { formatAddress, MAX_PORT, type SocketAddress } from "../../transport/address.js";
 import { UsageError } from "../process/output.js";
-
-const MAX_PORT = 65535;
 
 /**
  * @param named the addresses to listen on, by their flags; false or undefined for none
