@@ -60,8 +60,9 @@ function probesOfRun({ elections, faults, recovery, seed, sessions }: Simulation
 }
 
 /** Adds a timed run. It counts among the rare paths only, because the other sums describe runs with random faults. */
-export function addTimedRun(tally: Tally, { experiment, regressions }: TimedResult): void {
+export function addTimedRun(tally: Tally, { experiment, limit, regressions }: TimedResult): void {
   addCounts(tally.probes, { [nameOfExperiment(experiment)]: 1, REGRESSED: regressions });
+  if (limit !== null) addCounts(tally.probes, { [`limit: ${limit}`]: 1 });
 }
 
 /** Adds all of another tally. */

@@ -9,13 +9,13 @@ export function runTimedOnce(flags: Pick<SimFlags, "core" | "json" | "seed">): v
   const core = openAny(flags.core);
   try {
     const result = runTimed(flags.seed, core);
-    const { actions, digest, experiment, notes, seed, violation } = result;
+    const { actions, digest, experiment, limit, notes, seed, violation } = result;
     if (flags.json === true) sayJson(result);
     else {
       say(`seed ${seed}: ${experiment}, ${actions} actions, digest ${digest}`);
       for (const note of notes) say(`  ${note}`);
       say(`core ${core.sha256}`);
-      if (violation === null) say("no rule is broken");
+      if (violation === null && limit === null) say("no rule is broken");
     }
     if (violation === null) return;
     tell(violation);

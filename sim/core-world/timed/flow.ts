@@ -1,6 +1,7 @@
 /**
  * Floors on progress. Entries and snapshots must flow at 80 % or more of the rate that bandwidth, window and round trip
  * allow, for round trips up to half the election timeout. Heartbeats must get through on any link, however slow.
+ * The two exceptions are documented limits of the core: SLOW_DISK and LOST_CHUNK.
  */
 
 import { EntryFrame } from "../../../host/core/abi.js";
@@ -9,11 +10,16 @@ import { type Random, shuffled } from "../../base/random.js";
 import type { SimNode } from "../sim-node.js";
 import { type Experiment, type ExperimentContext, KIB, pick, propose } from "./experiment.js";
 import { injectLastingFault } from "./lasting-faults.js";
-import { isChunk, type Timeline, Transmitter } from "./timeline.js";
+import { HEARTBEATS, isChunk, type Timeline, Transmitter } from "./timeline.js";
 
 /** The rule that data flows at no less than FLOOR of the allowed rate. */
 export const FLOW = "data flows as fast as the line allows";
 const FLOOR = 0.8;
+
+/** With a sync above this share of the election timeout, a full load may flow slowly, or cost the leadership. */
+const SLOW_DISK = { name: "a slow disk under full load", sync: 0.15 };
+/** With a round trip above this share of the election timeout, a leader that needs the receiver may step down. */
+const LOST_CHUNK = { name: "a lost chunk on a long link", roundTrip: 0.3 };
 
 /** The election timeouts in which flow control may adapt, and then those over which the rate is measured. */
 const WARM_UP = 20;
@@ -91,7 +97,7 @@ function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, fl
  * trips may change under load.
  */
 export const entryFlow: Experiment = (context) => {
-  const { note, open, random, timeout } = context;
+  const { exceed, note, open, random, timeout } = context;
   const capacity = drawWindow(random);
   const timeline = open({ nodes: pick(random, [2, 3, 3, 5]), capacity });
   const { followers, leader } = timeline.elect();
@@ -113,6 +119,7 @@ export const entryFlow: Experiment = (context) => {
     for (const [node, path] of paths) timeline.connect(leader, node, path.roundTrip);
   }
   for (const [node, path] of paths) timeline.setSyncDuration(node, path.sync);
+  if ([...paths.values()].some(({ sync }) => sync > SLOW_DISK.sync * timeout)) exceed(SLOW_DISK.name, FLOW, HEARTBEATS);
   // Nobody gets more than the leader commits. In the long run it commits at the rate of the slowest member of its fastest majority.
   // But a slower follower with a head start sets the pace until the others have caught up, so only the slowest rate is certain.
   const rateOf = (path: Path) => allowedRate(path, capacity.inflightBytes);
@@ -149,7 +156,7 @@ function loseChunks(
 
 /** An experiment in which a follower, which the leader may need, gets a snapshot too large to arrive in time. */
 export const snapshotFlow: Experiment = (context) => {
-  const { open, random, timeout } = context;
+  const { exceed, open, random, timeout } = context;
   const window = drawWindow(random);
   const path = drawPath(context, false);
   // A window holds one message more than its bytes.
@@ -168,9 +175,13 @@ export const snapshotFlow: Experiment = (context) => {
   timeline.connect(leader, far, path.roundTrip, path.bandwidth);
   world.restart(far);
   timeline.pass(timeout);
-  if (random.oneIn(2)) timeline.crash(near);
+  const isNeeded = random.oneIn(2);
+  if (isNeeded) timeline.crash(near);
   timeline.steady.add(leader).add(far);
-  if (random.oneIn(4)) return loseChunks(context, timeline, leader, far);
+  if (random.oneIn(4)) {
+    if (isNeeded && path.roundTrip > LOST_CHUNK.roundTrip * timeout) exceed(LOST_CHUNK.name, HEARTBEATS);
+    return loseChunks(context, timeline, leader, far);
+  }
   const flow = {
     name: `a snapshot to node ${far.id} (${describePath(path)})`,
     allowed: allowedRate(path, window.inflightBytes),

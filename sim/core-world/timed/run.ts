@@ -37,6 +37,8 @@ export interface TimedResult {
   /** How often a leader noticed that a follower had lost entries. */
   readonly regressions: number;
   readonly digest: string;
+  /** The documented limit that ended the run; null if none did. */
+  readonly limit: string | null;
   /** The rule that was broken, and how; null if none was. */
   readonly rule: string | null;
   readonly violation: string | null;
@@ -88,10 +90,17 @@ export function runTimed(seed: number, core: CoreUnderTest): TimedResult {
     if (timeline === undefined) throw new Error(`the experiment "${experiment}" has no world`);
     return timeline.world;
   };
-  const context = { random, timeout, open, note: (line: string) => void notes.push(line) };
-  const broken = firstBroken({ report: (rule, detail) => opened().report(rule, detail) }, () =>
+  const limitsByRule = new Map<string, string>();
+  const exceed = (limit: string, ...rules: string[]) => {
+    for (const rule of rules) limitsByRule.set(rule, limit);
+  };
+  const context = { random, timeout, open, exceed, note: (line: string) => void notes.push(line) };
+  const ending = firstBroken({ report: (rule, detail) => opened().report(rule, detail) }, () =>
     EXPERIMENTS[experiment](context),
   );
+  const limit = (ending && limitsByRule.get(ending.rule)) ?? null;
+  if (limit !== null) notes.push(`met a documented limit: ${limit}`);
+  const broken = limit === null ? ending : null;
   const world = opened();
   world.close();
   return {
@@ -101,6 +110,7 @@ export function runTimed(seed: number, core: CoreUnderTest): TimedResult {
     actions: world.steps,
     regressions: world.events[EventKind.REGRESSED] ?? 0,
     digest: world.digest.hex(),
+    limit,
     rule: broken?.rule ?? null,
     violation: broken?.message ?? null,
   };

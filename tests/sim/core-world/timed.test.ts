@@ -24,6 +24,17 @@ describe("timed runs", () => {
     expect(runTimed(EXPERIMENT_NAMES.indexOf("older log"), core).regressions).toBe(1);
   });
 
+  longTest.each([
+    { seed: 122262799, limit: "a lost chunk on a long link" },
+    { seed: 122263698, limit: "a slow disk under full load" },
+    { seed: 122263986, limit: "a slow disk under full load" },
+  ])("seed $seed meets $limit, which a campaign counts", ({ limit, seed }) => {
+    const simulator = coreSimulator(() => core, []);
+    const tally = simulator.emptyTally();
+    expect(simulator.run(16 * seed, tally)).toBeNull();
+    expect(tally.probes[`limit: ${limit}`]).toBe(1);
+  });
+
   it("are part of a campaign", () => {
     const simulator = coreSimulator(() => core, []);
     const tally = simulator.emptyTally();
