@@ -39,11 +39,16 @@ export function captureContext(): AsyncContext {
   return new AsyncResource("metalraft");
 }
 
+/** Node has no way to create an empty context. The earliest one that the library can capture is that of its import. */
+const IMPORT_CONTEXT = captureContext();
+
 /**
- * The context for work that calls share, so that it sees nothing of the request that happens to trigger it. Node has no
- * way to create an empty context. The earliest one that the library can capture is that of its import.
+ * The context for work that calls share, so that it sees nothing of the request that happens to trigger it. Each use
+ * gets a copy, because before Node 24 a handler's `enterWith` changes the context in which it runs for good.
  */
-export const SHARED_CONTEXT = captureContext();
+export const SHARED_CONTEXT: AsyncContext = {
+  runInAsyncScope: (code) => IMPORT_CONTEXT.runInAsyncScope(captureContext).runInAsyncScope(code),
+};
 
 /** The length of bytes, or of a text in UTF-8. */
 export function byteLength(data: Uint8Array | string): number {

@@ -160,3 +160,17 @@ it("the headers of a user's own client see that user, also for calls that share 
   });
   expect(callers).toEqual(USERS.map((name) => [name, name]));
 });
+
+it("a context that a handler enters does not reach later shared work, or another replica", async () => {
+  const enter = (_: object, name: string) => request.enterWith(name);
+  const machine = defineMachine({
+    name: "enters",
+    initial: () => ({}),
+    commands: { enter, mine: user },
+    queries: { enter, mine: user },
+  });
+  const [one, other] = [await startInRequest(machine), await startInRequest(machine)];
+  await one.commands.enter("ada");
+  for await (const _ of one.watch.enter("bob")) break;
+  expect([await one.commands.mine(), await other.commands.mine()]).toEqual(["nobody", "nobody"]);
+});
