@@ -74,6 +74,17 @@ it("Bun 1.3: a command may give run a script with a transaction of its own", asy
   expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toBe("2");
 });
 
+it("Bun 1.3: a part of a script that has no words is still a syntax error", async () => {
+  const source = `${IMPORTS} ${DRIVER}
+    const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),
+      migrations: ["CREATE TABLE t (a)"],
+      commands: { add: (db) => db.exec("INSERT INTO t VALUES (1); (SELECT 1); -- done") } }), { data: "data" });
+    await replica.commands.add().catch((error) => console.log(error.message));
+    await replica.stop();`;
+  const { directory } = new Project().write({ "main.mjs": source });
+  expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toContain("syntax error");
+});
+
 it.each(["Bun 1.3", "Bun"] as const)("%s: a script fails at its first error, and a correct one runs", async (name) => {
   const source = `${IMPORTS} ${DRIVER}
     const first = "CREATE TABLE users (mail); INSERT INTO users VALUES ('ada'), ('ada');";

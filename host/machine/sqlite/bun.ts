@@ -1,7 +1,7 @@
 /** Works around the ways in which `bun:sqlite` differs from the other drivers. */
 
 import type { SqliteDatabase } from "./driver.js";
-import { outline, splitScript } from "./sql-text.js";
+import { COMMENT, splitScript } from "./sql-text.js";
 
 type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
 
@@ -11,18 +11,18 @@ function isBunBefore(release: string): boolean | undefined {
 }
 
 /**
- * Makes a script fail at its first error. Before Bun 1.5, `exec` and `run` ignore the error of a statement if any text
- * follows its semicolon, so each statement runs by itself.
+ * Makes a script fail at its first error. Before Bun 1.4.4, `exec` and `run` ignore the error of a statement if any
+ * text follows its semicolon, so each statement runs by itself.
  * @returns whether the driver needs that
  */
 export function exposeScriptErrors(db: SqliteDatabase): boolean {
-  if (!isBunBefore("1.5")) return false;
+  if (!isBunBefore("1.4.4")) return false;
   for (const method of ["exec", "run"]) {
     const execute: Execute | undefined = Reflect.get(db, method)?.bind(db);
     if (execute === undefined) continue;
     const inParts: Execute = (sql, ...parameters) => {
       if (typeof sql !== "string" || !sql.includes(";")) return execute(sql, ...parameters);
-      const [first = sql, ...others] = splitScript(sql).filter(outline);
+      const [first = sql, ...others] = splitScript(sql).filter((part) => part.replace(COMMENT, "").trim() !== "");
       // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
       return others.reduce(
         (before, part) => {
