@@ -1,8 +1,11 @@
 /** The library in other runtimes than the Node that runs these tests. */
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { Agent, get } from "node:https";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -50,6 +53,21 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
   it("runs a durable cluster under TLS", async () => {
     const args = [...flags, "on-disk.mjs", ...(await threePorts()), new TestAuthority().directory];
     expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
+  });
+
+  it("trusts a client that resumes its TLS session only if it trusted it before", async () => {
+    const [authority, stranger] = [new TestAuthority(), new TestAuthority()];
+    const server = spawn(program, [...flags, "tls-port.mjs", authority.directory], { cwd: projectWithPrograms() });
+    onTestFinished(() => void server.kill());
+    const [url] = await once(createInterface(server.stdout), "line");
+    // An agent resumes the session of its previous connection.
+    const agents = [authority, stranger].map((signer) => new Agent(signer.unchecked(1, authority).current.options));
+    const ask = async (agent: Agent) => {
+      const [response] = await once(get(`${url}/v1/members`, { agent }), "response");
+      await once(response.resume(), "end");
+      return response.statusCode;
+    };
+    for (let i = 0; i < 3; i++) expect(await Promise.all(agents.map(ask))).toEqual([200, 401]);
   });
 });
 

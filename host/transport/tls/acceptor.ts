@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { createServer, type SecureVersion, type Server, type TLSSocket } from "node:tls";
 import { formatAddress } from "../address.js";
 import type { CredentialSource, LoadedCredentials } from "./credentials.js";
+import { checkResumption } from "./trust.js";
 
 export interface AcceptorOptions {
   readonly credentials: CredentialSource;
@@ -39,6 +40,7 @@ export class Acceptor {
       rejectUnauthorized: false,
     });
     this.#server.on("secureConnection", (secure) => {
+      if ("Deno" in globalThis) checkResumption(secure, String(this.#used.options.ca));
       const accepted = this.#accepted.get(originOf(secure));
       // A connection that was reset has no origin any more.
       if (accepted === undefined) secure.destroy();

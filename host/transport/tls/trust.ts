@@ -17,6 +17,22 @@ export function peerCertificateOf(socket: TLSSocket): Partial<PeerCertificate> {
   return socket.getPeerCertificate() ?? {};
 }
 
+/** The fingerprints of the certificates that have passed a full handshake on Deno, by the PEM of their authority. */
+const verified = new Map<string, Set<string>>();
+
+/**
+ * Distrusts a resumed session unless this authority has verified its certificate. Deno sets `authorized` for every
+ * resumed session, even if its certificate had failed, and all servers of a process share their sessions there.
+ */
+export function checkResumption(socket: TLSSocket, authority: string): void {
+  const fingerprints = verified.get(authority) ?? new Set();
+  verified.set(authority, fingerprints);
+  const { fingerprint256 } = peerCertificateOf(socket);
+  if (fingerprint256 === undefined || !socket.authorized) return;
+  if (!socket.isSessionReused()) fingerprints.add(fingerprint256);
+  else if (!fingerprints.has(fingerprint256)) known.set(socket, "unverified session; connect without resuming it");
+}
+
 export function isTrustedPeer(socket: TLSSocket): boolean {
   return verifyPeer(socket) === undefined;
 }
