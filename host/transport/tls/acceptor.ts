@@ -39,8 +39,10 @@ export class Acceptor {
       requestCert: true,
       rejectUnauthorized: false,
     });
+    // It stays the same when the file changes, or good clients that go on resuming would be locked out.
+    const authority = String(this.#used.options.ca);
     this.#server.on("secureConnection", (secure) => {
-      if ("Deno" in globalThis) checkResumption(secure, String(this.#used.options.ca));
+      if ("Deno" in globalThis) checkResumption(secure, authority);
       const accepted = this.#accepted.get(originOf(secure));
       // A connection that was reset has no origin any more.
       if (accepted === undefined) secure.destroy();
