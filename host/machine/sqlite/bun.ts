@@ -5,6 +5,9 @@ import { COMMENT, splitScript } from "./sql-text.js";
 
 type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
 
+/** Matches a character that SQLite does not take for white space. */
+const NOT_BLANK = /[^ \t\n\v\f\r\ufeff]/;
+
 function isBunBefore(release: string): boolean | undefined {
   const version = process.versions["bun"];
   return version === undefined ? undefined : version.localeCompare(release, "en", { numeric: true }) < 0;
@@ -22,7 +25,7 @@ export function exposeScriptErrors(db: SqliteDatabase): boolean {
     if (execute === undefined) continue;
     const inParts: Execute = (sql, ...parameters) => {
       if (typeof sql !== "string" || !sql.includes(";")) return execute(sql, ...parameters);
-      const [first = sql, ...others] = splitScript(sql).filter((part) => part.replace(COMMENT, "").trim() !== "");
+      const [first = sql, ...others] = splitScript(sql).filter((part) => NOT_BLANK.test(part.replace(COMMENT, "")));
       // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
       return others.reduce(
         (before, part) => {
