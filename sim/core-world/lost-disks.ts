@@ -3,8 +3,9 @@
  * crashed for good. But a cluster recovers only while it has its majorities. The operator must make sure of that.
  */
 
+import { MemberRole } from "../../host/core/abi.js";
 import { EMPTY_LOG } from "../base/log-tree.js";
-import { voterSets } from "../base/messages.js";
+import { membersOf, voterSets } from "../base/messages.js";
 import type { SimNode } from "./sim-node.js";
 import type { World } from "./world.js";
 
@@ -20,12 +21,16 @@ export function mayLoseDisk(world: World, node: SimNode): boolean {
   return others.some(isNew) && configurations(world).every((configuration) => keepsMajority(others, configuration));
 }
 
-/** Whether a majority of a configuration's voters is not lost. */
+/**
+ * Whether a majority of a configuration's voters is not lost. A lost learner counts too if it is to be promoted,
+ * because its last response may still reach the leader.
+ */
 export function keepsMajority(nodes: readonly SimNode[], configuration: Uint8Array): boolean {
-  return voterSets(configuration).every((set) => {
-    const left = nodes.filter((node) => !node.isLost && set.includes(node.id));
-    return set.length === 0 || left.length * 2 > set.length;
-  });
+  const isLeft = (id: number) => nodes.some((node) => node.id === id && !node.isLost);
+  const promoted = membersOf(configuration).filter(({ id, roles }) => roles & MemberRole.PROMOTE && !isLeft(id));
+  const [incoming, outgoing] = voterSets(configuration);
+  const sets = [[...incoming, ...promoted.map(({ id }) => id)], outgoing];
+  return sets.every((set) => set.length === 0 || set.filter(isLeft).length * 2 > set.length);
 }
 
 /** Whether the operator may ask for a configuration: none may leave the cluster without a majority because of lost nodes. */

@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { MemberRole, MessageFormat, MessageKind, Role, StatusCode } from "../../../host/core/abi.js";
+import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { encodeVoteRequest, membersOf } from "../../../sim/base/messages.js";
 import { Agenda } from "../../../sim/core-world/agenda.js";
 import { recover } from "../../../sim/core-world/checks/liveness.js";
@@ -510,6 +511,14 @@ describe("lost disks", () => {
     expect(world.nodes.map((node) => mayLoseDisk(world, node))).toEqual([false, false, false, false, false]);
     expect(keepsMajority(world.nodes, world.configurationBytes(0))).toBe(true);
     expect(keepsMajority(world.nodes.slice(1), world.configurationBytes(0))).toBe(false);
+  });
+
+  it("count a lost learner as a voter if the leader may still promote it", () => {
+    const { world } = open({ nodes: 3, faults: ["disk"] });
+    world.loseDisk(world.node(3));
+    const keeps = (roles: number) => keepsMajority(world.nodes, encodeConfiguration([{ id: 1 }, { id: 3, roles }]));
+    expect(keeps(MemberRole.LEARNER)).toBe(true);
+    expect(keeps(MemberRole.LEARNER | MemberRole.PROMOTE)).toBe(false);
   });
 
   it("are never those that a witness may be ahead of", () => {
