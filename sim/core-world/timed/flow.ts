@@ -18,8 +18,8 @@ const FLOOR = 0.8;
 
 /** With a sync above this share of the election timeout, a full load may flow slowly, or cost the leadership. */
 const SLOW_DISK = { name: "a slow disk under full load", sync: 0.15 };
-/** With a round trip above this share of the election timeout, a leader that needs the receiver may step down. */
-const LOST_CHUNK = { name: "a lost chunk on a long link", roundTrip: 0.3 };
+/** After a loss, each chunk is as large as the whole credit, so a leader that needs the receiver may step down. */
+const LOST_CHUNK = "a lost chunk to a needed follower";
 
 /** The election timeouts in which flow control may adapt, and then those over which the rate is measured. */
 const WARM_UP = 20;
@@ -179,7 +179,7 @@ export const snapshotFlow: Experiment = (context) => {
   if (isNeeded) timeline.crash(near);
   timeline.steady.add(leader).add(far);
   if (random.oneIn(4)) {
-    if (isNeeded && path.roundTrip > LOST_CHUNK.roundTrip * timeout) exceed(LOST_CHUNK.name, HEARTBEATS);
+    if (isNeeded) exceed(LOST_CHUNK, HEARTBEATS);
     return loseChunks(context, timeline, leader, far);
   }
   const flow = {

@@ -25,7 +25,8 @@ describe("timed runs", () => {
   });
 
   longTest.each([
-    { seed: 122262799, limit: "a lost chunk on a long link" },
+    { seed: 122262799, limit: "a lost chunk to a needed follower" },
+    { seed: 44472805, limit: "a lost chunk to a needed follower" },
     { seed: 122263698, limit: "a slow disk under full load" },
     { seed: 122263986, limit: "a slow disk under full load" },
   ])("seed $seed meets $limit, which a campaign counts", ({ limit, seed }) => {
