@@ -25,7 +25,9 @@ export function exposeScriptErrors(db: SqliteDatabase): boolean {
     if (execute === undefined) continue;
     const inParts: Execute = (sql, ...parameters) => {
       if (typeof sql !== "string" || !sql.includes(";")) return execute(sql, ...parameters);
-      const [first = sql, ...others] = splitScript(sql).filter((part) => NOT_BLANK.test(part.replace(COMMENT, "")));
+      // SQLite reads up to the first NUL.
+      const [script = ""] = sql.split("\0", 1);
+      const [first = sql, ...others] = splitScript(script).filter((part) => NOT_BLANK.test(part.replace(COMMENT, "")));
       // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
       return others.reduce(
         (before, part) => {

@@ -135,12 +135,13 @@ export const entryFlow: Experiment = (context) => {
   checkFlows(context, timeline, [...flows, commits]);
 };
 
-/** A short outage loses chunks. The transfer may be slower afterwards, but it goes on, and heartbeats get through. */
+/** A short outage loses chunks. The transfer may be slower afterwards, but it goes on. */
 function loseChunks(
-  { note, random, timeout }: ExperimentContext,
+  { exceed, note, random, timeout }: ExperimentContext,
   timeline: Timeline,
   leader: SimNode,
   far: SimNode,
+  isNeeded: boolean,
 ): void {
   const { world } = timeline;
   const link = world.network.link(leader.id, far.id);
@@ -148,6 +149,7 @@ function loseChunks(
   timeline.pass(random.below(WARM_UP * timeout));
   timeline.until("a chunk is sent", 2, () => link.messages.some(isChunk));
   timeline.lose(link, link.messages.findIndex(isChunk));
+  if (isNeeded) exceed(LOST_CHUNK, HEARTBEATS);
   for (let i = 0; i < MEASURED; i++) {
     const { received } = far.snapshots;
     timeline.until("another chunk arrives", 3, () => far.snapshots.received !== received || far.counts.installs > 0);
@@ -156,7 +158,7 @@ function loseChunks(
 
 /** An experiment in which a follower, which the leader may need, gets a snapshot too large to arrive in time. */
 export const snapshotFlow: Experiment = (context) => {
-  const { exceed, open, random, timeout } = context;
+  const { open, random, timeout } = context;
   const window = drawWindow(random);
   const path = drawPath(context, false);
   // A window holds one message more than its bytes.
@@ -178,10 +180,7 @@ export const snapshotFlow: Experiment = (context) => {
   const isNeeded = random.oneIn(2);
   if (isNeeded) timeline.crash(near);
   timeline.steady.add(leader).add(far);
-  if (random.oneIn(4)) {
-    if (isNeeded) exceed(LOST_CHUNK, HEARTBEATS);
-    return loseChunks(context, timeline, leader, far);
-  }
+  if (random.oneIn(4)) return loseChunks(context, timeline, leader, far, isNeeded);
   const flow = {
     name: `a snapshot to node ${far.id} (${describePath(path)})`,
     allowed: allowedRate(path, window.inflightBytes),
