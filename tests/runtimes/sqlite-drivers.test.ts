@@ -85,6 +85,18 @@ it("Bun 1.3: a part of a script that has no words is still a syntax error", asyn
   expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toContain("syntax error");
 });
 
+it("Bun 1.3: a command's script ends at a NUL, as in SQLite", async () => {
+  const source = `${IMPORTS} ${DRIVER}
+    const script = "INSERT INTO t VALUES (1);\\0;INSERT INTO t VALUES (2);";
+    const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),
+      migrations: ["CREATE TABLE t (a)"],
+      commands: { add: (db) => db.exec(script).changes } }), { data: "data" });
+    console.log(String(await replica.commands.add()));
+    await replica.stop();`;
+  const { directory } = new Project().write({ "main.mjs": source });
+  expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toBe("1");
+});
+
 it.each(["Bun 1.3", "Bun"] as const)("%s: a script fails at its first error, and a correct one runs", async (name) => {
   const source = `${IMPORTS} ${DRIVER}
     const first = "CREATE TABLE users (mail); INSERT INTO users VALUES ('ada'), ('ada');";
