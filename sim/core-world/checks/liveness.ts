@@ -10,7 +10,7 @@
  * with their disks must do nothing.
  */
 
-import { RoleName } from "../../../host/core/abi.js";
+import { Role, RoleName } from "../../../host/core/abi.js";
 import { equalBytes } from "../../base/bytes.js";
 import { describeConfiguration, membersOf } from "../../base/messages.js";
 import { RegisterMachine } from "../clients/clients.js";
@@ -183,7 +183,15 @@ class Recovering {
     this.#elapsed += wait;
     if (wait > 0) world.advanceAll(wait);
     world.fire(next, kind as 0 | 1);
+    this.#wakeLeaderOf(next);
     return true;
+  }
+
+  /** A member that may not campaign sends nothing when its timer fires. Hosts then wake a quiescent leader for it. */
+  #wakeLeaderOf({ core, id }: SimNode): void {
+    if (core.state.role !== Role.FOLLOWER || core.state.leader !== 0) return;
+    const leader = this.#leader();
+    if (leader?.core.state.quiescence) this.open.world.unreachable(leader, id);
   }
 
   #leader(): SimNode | null {

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind, StatusCode, TimerKind } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { membersOf } from "../../../sim/base/messages.js";
+import { drawSwarm } from "../../../sim/campaign/swarm.js";
 import { CheckedActions } from "../../../sim/core-world/checks/checked-actions.js";
 import { someCanBeElected } from "../../../sim/core-world/checks/electability.js";
 import { recover } from "../../../sim/core-world/checks/liveness.js";
@@ -38,6 +39,10 @@ describe("when faults stop", () => {
       expect(recovery?.timeouts).toBeLessThanOrEqual(TIMEOUTS);
       expect(recovery?.actions).toBeGreaterThan(0);
     }
+  });
+
+  it("a learner that restarts in a quiescent group catches up, because its host wakes the leader", () => {
+    for (const seed of [569758825, 569835654]) expect(runSimulation(drawSwarm(seed)).violation).toBeNull();
   });
 
   it("what happened before is not changed by it", () => {
