@@ -109,6 +109,10 @@ describe("a world of replicas", () => {
     expect((await runNamedSeed(seed)).detail).toBeNull();
   });
 
+  longTest("accepts an unknown outcome for a withdrawn command whose entry a snapshot has replaced", async () => {
+    expect((await runHostWorld(SWARMS.replicas(731201309))).detail).toBeNull();
+  });
+
   longTest("ignores the error of a live query whose process has ended", async ({ skip }) => {
     skip(...WITHOUT_SQLITE);
     expect((await runNamedSeed(242301501)).detail).toBeNull();

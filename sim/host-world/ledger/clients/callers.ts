@@ -191,7 +191,10 @@ export class Callers {
 
   /** Whether a replica may give a command up: only if it stops, is removed or wrong, or a copy lacks the result. */
   #mayGiveUp({ isRemoved, operations }: RunningReplica, { message }: Error): boolean {
-    if (message.includes("lacks its result")) return this.world.settings.replicas.isDurable || this.#hasEvicted;
+    const { hosts, settings } = this.world;
+    // A call of a withdrawn command leaves no result.
+    const isWithdrawn = message.includes('"added"') && hosts.some(({ told }) => told.includes("commands-withdrawn"));
+    if (message.includes("lacks its result")) return settings.replicas.isDurable || this.#hasEvicted || isWithdrawn;
     return operations.hasStopped || isRemoved || operations.standing.name === "wrong";
   }
 
