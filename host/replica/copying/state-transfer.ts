@@ -29,6 +29,8 @@ const MAX_SILENCE = 4;
  * commands may be waiting.
  */
 const FIRST_PATIENCE = 30;
+/** The number of dropped transfers that the sender remembers for each peer. */
+const MAX_DROPPED = 64;
 
 interface Request {
   readonly transfer: number;
@@ -56,8 +58,8 @@ export class StateTransfer {
   readonly #context: ProgramContext;
   readonly #outgoing = new Map<NodeId, Outgoing>();
   readonly #monitor: PeerMonitor;
-  /** By peer, the last dropped transfer. A late request must not begin it again, with the pieces of another state. */
-  readonly #dropped = new Map<NodeId, number>();
+  /** By peer, the last dropped transfers. A late request must not begin one again, with the pieces of another state. */
+  readonly #dropped = new Map<NodeId, readonly number[]>();
   /** After a failed snapshot, no transfer begins until this time. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
   /** The election timeouts to wait for the store. It doubles when it runs out, so a slow store gets its copy. */
@@ -195,13 +197,13 @@ export class StateTransfer {
     if (piece === 0 && !isKeepAlive && this.#outgoing.get(from)?.transfer !== transfer) {
       // A store gives one snapshot at a time.
       if (queue.isStreaming || runtime.now() < this.#pausedUntil) return "later";
-      if (this.#dropped.get(from) === transfer) return "later";
+      if (this.#dropped.get(from)?.includes(transfer)) return "later";
       this.#drop(from);
       const pieces = cut(queue.snapshotStream());
       this.#outgoing.set(from, { transfer, pieces, piece, response: this.#nextOf(pieces), cancelExpiry() {} });
     }
     const outgoing = this.#outgoing.get(from);
-    if (outgoing?.transfer !== transfer || piece < outgoing.piece) return "later";
+    if (outgoing?.transfer !== transfer || piece < outgoing.piece || piece > outgoing.piece + 1) return "later";
     outgoing.cancelExpiry();
     outgoing.cancelExpiry = runtime.after(MAX_SILENCE * electionTimeout, () => this.#drop(from));
     if (isKeepAlive) return "pending";
@@ -217,7 +219,7 @@ export class StateTransfer {
     const outgoing = this.#outgoing.get(peer);
     if (outgoing === undefined) return;
     this.#outgoing.delete(peer);
-    this.#dropped.set(peer, outgoing.transfer);
+    this.#dropped.set(peer, [outgoing.transfer, ...(this.#dropped.get(peer) ?? [])].slice(0, MAX_DROPPED));
     outgoing.cancelExpiry();
     outgoing.pieces.return(undefined).catch(() => undefined);
   }

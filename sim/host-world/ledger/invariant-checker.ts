@@ -32,6 +32,10 @@ class History {
     const isVouchedFor = (each: Member) => isDone(each, resync) && !resync?.unsaved.includes(each.id);
     this.records = (former?.records ?? []).filter(isVouchedFor).map((each) => ({ ...each, durable: durableFacts }));
   }
+
+  forget(id: number, index: number): void {
+    this.byIndex.set(index, this.byIndex.get(index)?.filter((member) => member.id !== id) ?? []);
+  }
 }
 
 /** One process of a member. It wraps the replica's methods to learn what no field shows. */
@@ -163,6 +167,9 @@ export class InvariantChecker {
     const history =
       this.#histories.get(host.oracle) ?? new History(this.#processes.get(host)?.history, operations.parts.record);
     const process = new Process(host, replica, history, isAlive);
+    // An interrupted restore begins again, and a single member then draws another identity.
+    const { facts, hasRun } = operations.parts.record;
+    if (!hasRun && facts.restoredIndex !== undefined) history.forget(host.id, facts.restoredIndex);
     this.#histories.set(host.oracle, history);
     this.#processes.set(host, process);
     let lastAppended = 0;

@@ -264,10 +264,12 @@ const RESYNCS = {
   },
   "copies-follow-the-record": {
     says: "Before a copy for a resync, the order is on the disk, and a backup has been tried.",
-    step: ({ durable, facts, id, status }, before) =>
-      !status.hasResyncCopy ||
-      before.status.hasResyncCopy ||
-      (durable.resync?.differing.includes(id) === true && facts.backedUpFor !== undefined),
+    step({ durable, facts, id, status }, before) {
+      if (!status.hasResyncCopy || before.status.hasResyncCopy) return true;
+      // A later order may have arrived during the copy, and found the member equal to its source.
+      const isRecorded = durable.resync?.differing.includes(id) === true || !isPending(facts.resync, id);
+      return isRecorded && facts.backedUpFor !== undefined;
+    },
   },
   "sources-save-first": {
     says: "A source that is still a member has saved its state before any member copies it.",

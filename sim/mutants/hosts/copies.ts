@@ -21,7 +21,7 @@ const TRANSFERS: readonly Row[] = [
   ["ends-with-a-failed-snapshot", "A source whose snapshot has failed is asked again.", "throws once",
     TRANSFER, 'message }));\n      return "later";', 'message }));\n      return "never";'],
   ["mixes-two-states", "A dropped transfer is never begun again.", "late request",
-    TRANSFER, "this.#dropped.get(from) === transfer", "false"],
+    TRANSFER, "this.#dropped.get(from)?.includes(transfer)", "false"],
   ["precedes-its-record", "The record is durable before a copy replaces a store.", "record says so",
     "host/replica/cluster/store-position.ts", "then(() => true, report)", "then(() => true, () => true)"],
   ["lends-a-session-to-a-timer", "A timer uses only a session that it has opened itself.", "no other member's session",

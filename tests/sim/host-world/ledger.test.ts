@@ -109,8 +109,13 @@ describe("a world of replicas", () => {
     expect((await runNamedSeed(seed)).detail).toBeNull();
   });
 
-  longTest("accepts an unknown outcome for a withdrawn command whose entry a snapshot has replaced", async () => {
-    expect((await runHostWorld(SWARMS.replicas(731201309))).detail).toBeNull();
+  longTest.each([
+    ["a snapshot covers the call of a withdrawn command", 731201309],
+    ["a second resync is ordered while a member copies for the first", 731201396],
+    ["a single member is killed during its restore", 731201404],
+    ["the first requests of two transfers arrive again, much later", 731201988],
+  ])("reports no broken rule if %s", async (_, seed) => {
+    expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
 
   longTest("ignores the error of a live query whose process has ended", async ({ skip }) => {

@@ -69,18 +69,34 @@ it.each(["joins", "has joined"])(
   },
 );
 
-it("a late request does not continue a dropped transfer with the pieces of a later state", async () => {
-  const cluster = new Copies(2);
-  await cluster.startAll(cluster.shop());
-  const fetch = async (piece: number) => {
-    const request = encodeData({ transfer: 0.5, piece, index: 0 });
+describe("a sender", () => {
+  let cluster: Copies;
+  const fetch = async (piece: number, transfer = 0.5) => {
+    const request = encodeData({ transfer, piece, index: 0 });
     const { requests } = cluster.member(2).node;
     return decodeData(await cluster.settle(requests.request(1, RequestKind.STATE, request, { timeout: 200 })));
   };
-  expect(await fetch(0)).toBeInstanceOf(Uint8Array);
-  await cluster.command(1, "add", "later");
-  await fetch(0);
-  expect(await fetch(1)).toBe("later");
+  const begin = async () => {
+    cluster = new Copies(2);
+    await cluster.startAll(cluster.shop());
+    expect(await fetch(0)).toBeInstanceOf(Uint8Array);
+  };
+
+  it.each([0, 2])("does not begin a dropped transfer again for a late request, after %i others", async (others) => {
+    await begin();
+    await cluster.command(1, "add", "later");
+    for (let other = 1; other <= others; other++) {
+      expect(await fetch(0, other)).toBeInstanceOf(Uint8Array);
+      await cluster.command(1, "add", "still later");
+    }
+    await fetch(0);
+    expect(await fetch(1)).toBe("later");
+  });
+
+  it("does not pass its next piece off as a later one", async () => {
+    await begin();
+    expect(await fetch(2)).toBe("later");
+  });
 });
 
 it("a copy replaces a store only when the record says so", async () => {
