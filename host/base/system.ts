@@ -44,8 +44,8 @@ const IMPORT_CONTEXT = captureContext();
 
 /**
  * The context for work that calls share, so that it sees nothing of the request that happens to trigger it. Each use
- * gets a copy, because before Node 24 a handler's `enterWith` changes the context in which it runs for good. Deno needs no
- * copy, and takes microseconds to make one.
+ * gets a copy, because before Node 24 a handler's `enterWith` changes the context in which it runs for good. Deno needs
+ * no copy, and takes microseconds to make one.
  */
 export const SHARED_CONTEXT: AsyncContext =
   "Deno" in globalThis

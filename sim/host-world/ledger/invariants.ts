@@ -267,7 +267,8 @@ const RESYNCS = {
     step({ durable, facts, id, status }, before) {
       if (!status.hasResyncCopy || before.status.hasResyncCopy) return true;
       // A later order may have arrived during the copy, and found the member equal to its source.
-      const isRecorded = durable.resync?.differing.includes(id) === true || !isPending(facts.resync, id);
+      const isEqualNow = facts.resync?.differing.includes(id) === false;
+      const isRecorded = durable.resync?.differing.includes(id) === true || isEqualNow;
       return isRecorded && facts.backedUpFor !== undefined;
     },
   },
