@@ -14,6 +14,7 @@ import { PlanLimit } from "../abi/plan";
 import { StatusCode } from "../abi/status-code";
 import { recordEvent } from "../effects/events";
 import { planOf } from "../state/arena";
+import { low } from "../state/memory";
 import { findPeer, peerToReplyTo } from "../state/peers";
 import { mayLead } from "./membership";
 import { Outcome, voteOutcome } from "./quorum";
@@ -35,8 +36,8 @@ export function electionTimeout(n: Node): void {
   if ((n.role == Role.LEADER) | (n.quiescence != Quiescence.AWAKE)) return;
   const waited = n.now - n.electionBase;
   const timeout = effectiveTimeout(n);
-  if (waited < timeout) {
-    n.electionDelay = timeout - waited;
+  if (waited < <u64>timeout) {
+    n.electionDelay = timeout - low(waited);
     n.timers |= TimerAction.ARM_ELECTION;
     return;
   }

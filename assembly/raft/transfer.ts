@@ -8,6 +8,7 @@ import { EventKind } from "../abi/event";
 import { Header, MessageFlag } from "../abi/message";
 import { Node, Role } from "../abi/node";
 import { Due, Peer } from "../abi/peer";
+import { PlanLimit } from "../abi/plan";
 import { StatusCode } from "../abi/status-code";
 import { recordEvent } from "../effects/events";
 import { planOf } from "../state/arena";
@@ -81,6 +82,14 @@ export function stepDown(n: Node): void {
   const successor = bestSuccessor(n);
   becomeFollower(n, n.term, 0);
   if (successor !== null) successor.due |= Due.TIMEOUT_NOW;
+}
+
+/** The host ends this leader's term. After the last possible term, the leader only steps down. */
+export function endTerm(n: Node): i32 {
+  if (n.role != Role.LEADER) return StatusCode.NOT_LEADER;
+  wakeAtFlush(n);
+  becomeFollower(n, n.term + u64(n.term < PlanLimit.NUMBER), 0);
+  return StatusCode.OK;
 }
 
 /**
