@@ -136,6 +136,11 @@ export class GroupStorage implements Storage {
     return true;
   }
 
+  /** Tells the group's node that the shared log has completed one of several syncs. */
+  progressed(): void {
+    this.#events?.progressed?.();
+  }
+
   /** Tells the group's node that damage has taken some of its entries. */
   lose(log: SharedLog): void {
     const events = this.#closing === undefined ? this.#events : undefined;

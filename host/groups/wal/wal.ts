@@ -312,6 +312,9 @@ export class GroupWal implements GroupOwner {
     const directory = this.#options.directory;
     const events: StorageEvents = {
       durable: (sequence) => this.#durable(sequence),
+      progressed: () => {
+        for (const storage of this.#waiting) storage.progressed();
+      },
       failed: (error) => this.#failed(error),
       damaged: (error) => this.#repair(withoutHint(error), () => this.#replaceSegments()),
     };

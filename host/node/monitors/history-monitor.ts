@@ -6,7 +6,7 @@
  * later entries that the state machine has already applied. In both cases the disk stays unchanged, and a restart meets the same conflict.
  */
 
-import { Header, InstallSnapshot, MessageKind, Role, StatusCode } from "../../core/abi.js";
+import { Append, Header, InstallSnapshot, MessageKind, Role, StatusCode } from "../../core/abi.js";
 import type { CoreNode } from "../../core/node.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { TermReader } from "../term-reader.js";
@@ -97,6 +97,11 @@ export class HistoryMonitor {
       "that only it has, and replace the member with one that has a new id and an empty directory"
     );
   }
+}
+
+/** The leader's commit index in an Append message. */
+export function commitIn(append: Uint8Array): number {
+  return numberAt(viewOf(append), Header.size + Append.commit);
 }
 
 function viewOf(message: Uint8Array): DataView {

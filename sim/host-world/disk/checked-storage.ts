@@ -64,6 +64,7 @@ export class CheckedStorage implements Storage {
         events.durable(sequence);
       },
       failed: (error) => events.failed(error),
+      progressed: () => events.progressed?.(),
       damaged: (error) => events.damaged?.(error),
     });
     try {

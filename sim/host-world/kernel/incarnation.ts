@@ -134,7 +134,7 @@ export class Incarnation implements Process, Runtime {
 class SimTimers implements Timers {
   readonly #origin: number;
   readonly #armed = new Map<number, SimEvent>();
-  #fired: ((kind: number) => void) | undefined;
+  #fired: ((kind: number, late?: number) => void) | undefined;
 
   constructor(
     private readonly incarnation: Incarnation,
@@ -147,7 +147,7 @@ class SimTimers implements Timers {
     return Math.floor(this.#origin + (this.options.queue.now * this.options.rate) / MICROSECONDS);
   }
 
-  start(fired: (kind: number) => void): void {
+  start(fired: (kind: number, late?: number) => void): void {
     this.#fired = fired;
   }
 
@@ -156,10 +156,11 @@ class SimTimers implements Timers {
     if (this.#fired === undefined) return;
     const { queue, random, rate } = this.options;
     const wait = ((delay + random.below(jitter + 1)) * MICROSECONDS) / rate;
-    const event = this.incarnation.at(queue.now + Math.ceil(wait) + random.below(LATENESS), EventLabel.TIMER, () => {
+    const due = queue.now + Math.ceil(wait);
+    const event = this.incarnation.at(due + random.below(LATENESS), EventLabel.TIMER, () => {
       if (this.#armed.get(kind) !== event) return;
       this.#armed.delete(kind);
-      this.#fired?.(kind);
+      this.#fired?.(kind, Math.floor(((queue.now - due) * rate) / MICROSECONDS));
     });
     this.#armed.set(kind, event);
   }
