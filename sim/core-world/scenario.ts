@@ -9,6 +9,7 @@ import {
   ReadKind,
   Role,
   RoleName,
+  StatusCode,
   StatusCodeName,
   TimerKind,
 } from "../../host/core/abi.js";
@@ -18,7 +19,7 @@ import { InvariantViolation } from "../base/violation.js";
 import type { CoreState, CoreUnderTest } from "../engines/core-under-test.js";
 import { type DiagramPart, Drawing } from "./drawing.js";
 import { RecordingMachine } from "./machine.js";
-import type { Envelope, Link } from "./network.js";
+import { type Envelope, type Link, kindOf as messageKindOf } from "./network.js";
 import {
   checkPart,
   checkWhole,
@@ -29,6 +30,7 @@ import {
   warnOfExtraArguments,
 } from "./scenario-arguments.js";
 import { Assumptions } from "./scenario-assumptions.js";
+import { Contact } from "./scenario-contact.js";
 import { FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
 import { World } from "./world.js";
 
@@ -70,6 +72,7 @@ export class Scenario {
   #lived = 0;
   #lines: string[] = [];
   readonly #heldLinks = new Set<Link>();
+  readonly #contact = new Contact();
   readonly #drawing = new Drawing(true, DIAGRAM_LINES);
   /** The tracker of the assumptions that the script breaks; undefined while the nodes start. */
   readonly #assumptions: Assumptions | undefined;
@@ -146,7 +149,12 @@ export class Scenario {
     const node = this.node(id);
     if (node.deadlines[TimerKind[timer]] === UNARMED)
       throw new Error(`node ${id} has no ${timer.toLowerCase()} timer running: it is ${this.describe(id)}`);
-    this.world.fire(node, TimerKind[timer]);
+    this.#fireArmed(node, TimerKind[timer]);
+  }
+
+  #fireArmed(node: SimNode, kind: TimerKind): void {
+    if (kind === TimerKind.HEARTBEAT) this.#contact.catchUp(node);
+    this.world.fire(node, kind);
   }
 
   // What happens.
@@ -180,7 +188,8 @@ export class Scenario {
     this.world.advance(this.node(id), ms);
   }
 
-  /** Fires a leader's heartbeat timer. Only this node's clock moves. */
+  /** Fires a leader's heartbeat timer. Only this node's clock moves. If no quorum has answered for an election timeout,
+   * the leader steps down, even if the script has skipped timers. */
   heartbeat(id: number): void {
     this.#fire(id, "HEARTBEAT");
   }
@@ -202,7 +211,10 @@ export class Scenario {
     const envelope = link.messages[position];
     if (envelope === undefined) throw new Error(`nothing is in flight from ${from} to ${to}`);
     this.#lines.push(this.#drawing.describe(envelope));
-    return statusOf(this.world.deliver(link, position));
+    const kind = messageKindOf(envelope);
+    const status = this.world.deliver(link, position);
+    if (status === StatusCode.OK) this.#contact.accepted(this.node(to), from, kind);
+    return statusOf(status);
   }
 
   /**
@@ -538,7 +550,7 @@ export class Scenario {
         for (const kind of [TimerKind.ELECTION, TimerKind.HEARTBEAT]) {
           const deadline = node.deadlines[kind] ?? UNARMED;
           const due = deadline !== UNARMED && deadline <= node.clock;
-          if (due && node.isUp && !paused.includes(node.id)) this.world.fire(node, kind);
+          if (due && node.isUp && !paused.includes(node.id)) this.#fireArmed(node, kind);
         }
       }
       if (this.bandwidth === Number.POSITIVE_INFINITY && this.latency === 0) this.deliverAll();
@@ -569,6 +581,7 @@ export class Scenario {
 
   #note(node: SimNode, kind: number, first: number, second: number): void {
     if (kind === EventKind.ROLE && first === Role.LEADER) this.#assumptions?.leads(node.id, second);
+    if (kind === EventKind.ROLE || kind === EventKind.QUIESCENCE) this.#contact.begins(node);
     if (kind === EventKind.ROLE) this.#lines.push(`   ${node.id}: ${RoleName[first] ?? first} t${second}`);
     else if (kind === EventKind.COMMIT) this.#lines.push(`   ${node.id}: commit ${first}`);
     else if (kind === EventKind.TRUNCATED) this.#lines.push(`   ${node.id}: truncate ${first}..${second}`);

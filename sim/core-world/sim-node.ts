@@ -11,7 +11,7 @@ import type { NodeContext } from "./context.js";
 import type { SimMachine } from "./machine.js";
 import { type Envelope, kindOf } from "./network.js";
 import { NodeCounts } from "./node/counts.js";
-import { Disk } from "./node/disk.js";
+import { Disk, WriteKind } from "./node/disk.js";
 import { EffectGate } from "./node/effect-gate.js";
 import { type FailingEffect, NodeEffects, UNARMED } from "./node/effects.js";
 import { NodeLog } from "./node/log.js";
@@ -258,16 +258,19 @@ export class SimNode {
 
   /**
    * Makes the oldest `count` writes durable, sends the messages that waited for them, and reports the log's durable
-   * end.
+   * end, and the latest hard state if it is among those writes.
    */
   makeDurable(count: number): void {
     const { disk } = this;
+    const hardState = disk.pending.findLastIndex(({ kind }) => kind === WriteKind.HARD_STATE);
     for (let i = 0; i < count; i++) {
       disk.completeOne();
       this.outbox.letGo();
     }
+    if (this.#core === null) return;
+    if (hardState >= 0 && hardState < count) this.reportDurable(0, disk.term);
     const index = disk.reportable;
-    if (this.#core === null || index <= this.core.state.durable) return;
+    if (index <= this.core.state.durable) return;
     this.reportDurable(index, this.context.tree.term(disk.durable.at(index)));
   }
 

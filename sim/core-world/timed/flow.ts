@@ -1,7 +1,6 @@
 /**
  * Floors on progress. Entries and snapshots must flow at 80 % or more of the rate that bandwidth, window and round trip
  * allow, for round trips up to half the election timeout. Heartbeats must get through on any link, however slow.
- * The two exceptions are documented limits of the core: SLOW_DISK and LOST_CHUNK.
  */
 
 import { EntryFrame } from "../../../host/core/abi.js";
@@ -10,16 +9,11 @@ import { type Random, shuffled } from "../../base/random.js";
 import type { SimNode } from "../sim-node.js";
 import { type Experiment, type ExperimentContext, KIB, pick, propose } from "./experiment.js";
 import { injectLastingFault } from "./lasting-faults.js";
-import { HEARTBEATS, isChunk, type Timeline, Transmitter } from "./timeline.js";
+import { isChunk, type Timeline, Transmitter } from "./timeline.js";
 
 /** The rule that data flows at no less than FLOOR of the allowed rate. */
 export const FLOW = "data flows as fast as the line allows";
 const FLOOR = 0.8;
-
-/** With a sync above this share of the election timeout, a full load may flow slowly, or cost the leadership. */
-const SLOW_DISK = { name: "a slow disk under full load", sync: 0.15 };
-/** After a loss, each chunk is as large as the whole credit, so a leader that needs the receiver may step down. */
-const LOST_CHUNK = "a lost chunk to a needed follower";
 
 /** The election timeouts in which flow control may adapt, and then those over which the rate is measured. */
 const WARM_UP = 20;
@@ -80,7 +74,8 @@ function describePath({ bandwidth, roundTrip, sync }: Path): string {
   return `${Math.round(bandwidth)} bytes/ms, round trip ${roundTrip} ms, sync ${sync} ms`;
 }
 
-function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, flows: readonly Flow[]): void {
+/** Lets flow control adapt, and then checks the rate of each flow. */
+export function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, flows: readonly Flow[]): void {
   timeline.pass(WARM_UP * timeout);
   const before = flows.map((flow) => flow.arrived());
   timeline.pass(MEASURED * timeout);
@@ -97,12 +92,14 @@ function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, fl
  * trips may change under load.
  */
 export const entryFlow: Experiment = (context) => {
-  const { exceed, note, open, random, timeout } = context;
+  const { note, open, random, timeout } = context;
   const capacity = drawWindow(random);
   const timeline = open({ nodes: pick(random, [2, 3, 3, 5]), capacity });
   const { followers, leader } = timeline.elect();
   const healthy = shuffled(followers, random);
   for (const node of healthy.splice(0, random.below((followers.length >> 1) + 1))) {
+    // A fault may spare the link from the leader, which would carry gigabytes without a limit.
+    timeline.connect(leader, node, 2, (256 * KIB) / timeout);
     note(injectLastingFault(timeline, node, random));
   }
   for (const node of [leader, ...healthy]) timeline.steady.add(node);
@@ -119,7 +116,6 @@ export const entryFlow: Experiment = (context) => {
     for (const [node, path] of paths) timeline.connect(leader, node, path.roundTrip);
   }
   for (const [node, path] of paths) timeline.setSyncDuration(node, path.sync);
-  if ([...paths.values()].some(({ sync }) => sync > SLOW_DISK.sync * timeout)) exceed(SLOW_DISK.name, FLOW, HEARTBEATS);
   // Nobody gets more than the leader commits. In the long run it commits at the rate of the slowest member of its fastest majority.
   // But a slower follower with a head start sets the pace until the others have caught up, so only the slowest rate is certain.
   const rateOf = (path: Path) => allowedRate(path, capacity.inflightBytes);
@@ -137,11 +133,10 @@ export const entryFlow: Experiment = (context) => {
 
 /** A short outage loses chunks. The transfer may be slower afterwards, but it goes on. */
 function loseChunks(
-  { exceed, note, random, timeout }: ExperimentContext,
+  { note, random, timeout }: ExperimentContext,
   timeline: Timeline,
   leader: SimNode,
   far: SimNode,
-  isNeeded: boolean,
 ): void {
   const { world } = timeline;
   const link = world.network.link(leader.id, far.id);
@@ -149,7 +144,6 @@ function loseChunks(
   timeline.pass(random.below(WARM_UP * timeout));
   timeline.until("a chunk is sent", 2, () => link.messages.some(isChunk));
   timeline.lose(link, link.messages.findIndex(isChunk));
-  if (isNeeded) exceed(LOST_CHUNK, HEARTBEATS);
   for (let i = 0; i < MEASURED; i++) {
     const { received } = far.snapshots;
     timeline.until("another chunk arrives", 3, () => far.snapshots.received !== received || far.counts.installs > 0);
@@ -177,10 +171,9 @@ export const snapshotFlow: Experiment = (context) => {
   timeline.connect(leader, far, path.roundTrip, path.bandwidth);
   world.restart(far);
   timeline.pass(timeout);
-  const isNeeded = random.oneIn(2);
-  if (isNeeded) timeline.crash(near);
+  if (random.oneIn(2)) timeline.crash(near);
   timeline.steady.add(leader).add(far);
-  if (random.oneIn(4)) return loseChunks(context, timeline, leader, far, isNeeded);
+  if (random.oneIn(4)) return loseChunks(context, timeline, leader, far);
   const flow = {
     name: `a snapshot to node ${far.id} (${describePath(path)})`,
     allowed: allowedRate(path, window.inflightBytes),

@@ -9,6 +9,7 @@ import { type Experiment, KIB, OpaqueMachine, pick, type Setup } from "./experim
 import { entryFlow, snapshotFlow, thinLinks } from "./flow.js";
 import { lastingFaults } from "./lasting-faults.js";
 import { longLog, olderLog } from "./restarts.js";
+import { slowDisks, slowLinks, slowProcessors } from "./slowness.js";
 import { Timeline } from "./timeline.js";
 
 const EXPERIMENTS = {
@@ -18,11 +19,15 @@ const EXPERIMENTS = {
   "lasting faults": lastingFaults,
   "older log": olderLog,
   "long log": longLog,
+  "slow disks": slowDisks,
+  "slow processors": slowProcessors,
+  "slow links": slowLinks,
 } as const satisfies Record<string, Experiment>;
 
 export type ExperimentName = keyof typeof EXPERIMENTS;
-/** The names of the experiments, which consecutive seeds take in rotation. */
 export const EXPERIMENT_NAMES = Object.keys(EXPERIMENTS) as readonly ExperimentName[];
+/** Consecutive seeds take the experiments in this order. The first three draw the most, so they get two turns. */
+export const ROTATION = [0, 1, 2, 3, 4, 5, 0, 1, 2, 6, 7, 8].map((i) => EXPERIMENT_NAMES[i] as ExperimentName);
 
 /** Election timeouts, in ms. */
 const TIMEOUTS = [200, 500, 1000];
@@ -69,7 +74,7 @@ function defaultCapacity(timeout: number): Capacity {
  * const { rule, notes } = runTimed(7, new V8Core());
  */
 export function runTimed(seed: number, core: CoreUnderTest): TimedResult {
-  const experiment = EXPERIMENT_NAMES[seed % EXPERIMENT_NAMES.length] as ExperimentName;
+  const experiment = ROTATION[seed % ROTATION.length] as ExperimentName;
   // The world draws from the seed itself.
   const random = new Random(new Random(seed).next());
   const timeout = pick(random, TIMEOUTS);

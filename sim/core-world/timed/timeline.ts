@@ -59,6 +59,9 @@ export class Timeline {
   readonly steady = new Set<SimNode>();
   /** Called in every ms before the nodes flush, so that clients can act. */
   onTick: () => void = () => undefined;
+  /** Whether a node's process has a processor in this ms. Its messages, syncs and timers wait until it has. */
+  isRunning: (node: SimNode) => boolean = () => true;
+  readonly #stalled = new Set<SimNode>();
   readonly #batches: boolean;
   readonly #timedLinks = new Map<Link, TimedLink>();
   readonly #syncers = new Map<SimNode, Syncer>();
@@ -149,8 +152,13 @@ export class Timeline {
     this.now++;
     world.advanceAll(1);
     world.autoFlush = !this.#batches;
+    for (const node of world.nodes) {
+      if (!this.isRunning(node)) this.#stalled.add(node);
+      // After a stall, a process fires its timers before it reads its messages.
+      else if (this.#stalled.delete(node) && node.isUp) this.#serve(node);
+    }
     for (const timed of this.#timedLinks.values()) this.#deliver(timed);
-    for (const node of world.nodes) if (node.isUp) this.#serve(node);
+    for (const node of world.nodes) if (node.isUp && !this.#stalled.has(node)) this.#serve(node);
     world.autoFlush = false;
     this.onTick();
     for (const node of world.nodes) if (node.isUp && node.unflushed > 0) world.flush(node);
@@ -175,8 +183,9 @@ export class Timeline {
   #deliver({ arrivals, link }: TimedLink): void {
     for (let [next] = link.messages; next !== undefined; [next] = link.messages) {
       if ((arrivals[0] ?? Number.POSITIVE_INFINITY) > this.now) return;
-      arrivals.shift();
       const node = this.world.node(link.to);
+      if (this.#stalled.has(node)) return;
+      arrivals.shift();
       // Like other hosts: the core holds one chunk between two flushes.
       if (isChunk(next) && node.isUp && node.unflushed > 0) this.world.flush(node);
       this.world.deliver(link, 0);

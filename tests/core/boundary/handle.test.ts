@@ -31,6 +31,7 @@ const INPUTS: Readonly<Record<string, Call>> = {
   read: (exports, handle) => exports.read(handle, 0, 0, 0),
   reconfigure: (exports, handle) => exports.reconfigure(handle, 0, 0),
   forceReconfigure: (exports, handle) => exports.forceReconfigure(handle, 0, 0),
+  endTerm: (exports, handle) => exports.endTerm(handle, 0, 0),
   transfer: (exports, handle) => exports.transfer(handle, 0, 0, 0),
   snapshot: (exports, handle) => exports.snapshot(handle, 1, 0, 1, 0, 0, 0),
   snapshotFailed: (exports, handle) => exports.snapshotFailed(handle),

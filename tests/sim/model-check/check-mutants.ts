@@ -154,7 +154,7 @@ export const UNFIT: readonly (Mutant & { readonly message: RegExp })[] = [
     name: "reads what is taken for dead",
     file: "assembly/raft/election.ts",
     text: "(n.vote == 0) & ",
-    instead: "(n.vote == 0) & (n.electionDelay < 0x100000000) & ",
+    instead: "(n.vote == 0) & (n.sharedNext < 0x100000000) & ",
     message: /depends on bytes that are taken for dead/,
   },
   {

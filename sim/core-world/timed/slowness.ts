@@ -1,0 +1,79 @@
+/**
+ * Clusters that are slow as a whole, up to the limits of docs/reference/members.md. The leader must stay, writes must
+ * flow, and a failover must end.
+ */
+
+import { EntryFrame } from "../../../host/core/abi.js";
+import type { SimNode } from "../sim-node.js";
+import { type Experiment, type ExperimentContext, KIB, pick, propose } from "./experiment.js";
+import { checkFlows } from "./flow.js";
+import type { Timeline } from "./timeline.js";
+
+/** The longest sync, stall or round trip, as a share of the election timeout. */
+const SLOWEST = 0.8;
+/** Election timeouts within which a failover must end. Without a host that waits for them, most slow elections fail. */
+const FAILOVER_TIMEOUTS = 200;
+
+/** Ten times in each election timeout, the clients fill the uncommitted entries up to this many bytes. */
+const UNCOMMITTED = 32 * KIB;
+
+/** Makes all nodes or links slow. Returns the longest time that a command should then need, in ms. */
+type Slowdown = (context: ExperimentContext, timeline: Timeline) => number;
+
+function slowCluster(slowDown: Slowdown): Experiment {
+  return (context) => {
+    const { open, random, timeout } = context;
+    const capacity = { inflightBytes: UNCOMMITTED, uncommittedBytes: UNCOMMITTED, windowBytes: 4 * UNCOMMITTED };
+    const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity });
+    const { world } = timeline;
+    const { leader } = timeline.elect();
+    for (const node of world.nodes) timeline.steady.add(node);
+    const size = pick(random, [256, KIB, 2 * KIB]);
+    const load = (node: SimNode) => propose(timeline, node, size - EntryFrame.HEADER, Number.POSITIVE_INFINITY);
+    const commandTime = slowDown(context, timeline) + timeout / 10;
+    timeline.onTick = () => {
+      if (timeline.now % (timeout / 10) !== 0) return;
+      for (const node of world.nodes) if (node.leads && timeline.isRunning(node)) load(node);
+    };
+    const arrived = () => world.committed * size;
+    checkFlows(context, timeline, [{ name: `commits of ${size} bytes`, allowed: UNCOMMITTED / commandTime, arrived }]);
+    timeline.steady.clear();
+    timeline.crash(leader);
+    const { last } = leader.disk.written;
+    timeline.until("a new leader commits", FAILOVER_TIMEOUTS, () => world.committed > last);
+  };
+}
+
+/** Draws a time from a share of the election timeout up to the slowest, and often just that. */
+function drawTime({ random, timeout }: ExperimentContext, from: number): number {
+  return Math.round(timeout * (random.oneIn(4) ? SLOWEST : from + ((SLOWEST - from) * random.below(100)) / 100));
+}
+
+export const slowDisks = slowCluster((context, timeline) => {
+  const { nodes } = timeline.world;
+  const shared = context.random.oneIn(2) ? drawTime(context, 0.25) : undefined;
+  const syncs = nodes.map(() => shared ?? drawTime(context, 0.25));
+  context.note(`syncs of ${syncs.join(", ")} ms`);
+  for (const [i, node] of nodes.entries()) timeline.setSyncDuration(node, syncs[i] as number);
+  // A write may wait for the previous sync.
+  return 2 * Math.max(...syncs);
+});
+
+export const slowProcessors = slowCluster((context, timeline) => {
+  const { note, random, timeout } = context;
+  const period = drawTime(context, 0.3);
+  const slice = timeout / 10;
+  const phases = timeline.world.nodes.map(() => random.below(period));
+  note(`each node runs for ${slice} of every ${period} ms`);
+  timeline.isRunning = ({ id }) => (timeline.now + (phases[id - 1] as number)) % period < slice;
+  return 2 * period;
+});
+
+export const slowLinks = slowCluster((context, timeline) => {
+  const { nodes } = timeline.world;
+  const roundTrip = drawTime(context, 0.5);
+  context.note(`round trips of ${roundTrip} ms`);
+  for (const node of nodes) for (const other of nodes.slice(node.id)) timeline.connect(node, other, roundTrip);
+  // On a long link, the credit for a burst expires while the clients wait.
+  return 4 * roundTrip;
+});
