@@ -161,15 +161,15 @@ describe.each(cores)("elections on $name", ({ make }) => {
     expect(w.propose(1, "x")).toBe("NOT_LEADER");
   });
 
-  it("a leader counts contact from when it sent what is answered, not from when the response comes", () => {
+  it("a leader counts contact from when a reply arrives, however old the message that it answers", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     w.isolate(3);
     for (let i = 0; i < 10; i++) w.heartbeat(1);
     w.deliver(1, 2);
     w.deliver(2, 1);
-    // It answers the oldest heartbeat, 10 ms after the election.
-    w.heartbeat(1);
+    // It answers the oldest heartbeat, an election timeout after the election.
+    for (let i = 0; i < 10; i++) w.heartbeat(1);
     expect(w.describe(1)).toBe("LEADER t1 commit=1");
     w.heartbeat(1);
     expect(w.describe(1)).toBe("FOLLOWER t1 commit=1");

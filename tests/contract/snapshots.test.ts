@@ -178,6 +178,21 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
+  it("a chunk that arrives together with a later heartbeat is answered first, and does not look lost", () => {
+    const w = sending(leaderAhead());
+    exchange(w);
+    const [delayed] = chunks(w, 1);
+    w.heartbeat(1);
+    w.batch(3, () => {
+      w.deliver(1, 3);
+      w.deliver(1, 3);
+    });
+    w.deliver(3, 1);
+    w.heartbeat(1);
+    expect(chunks(w, 1)).toHaveLength(1);
+    expect(chunks(w, 1)).not.toContain(delayed);
+  });
+
   it("an acknowledgement that is lost costs a repetition, and the chunk is taken once", () => {
     const w = sending(leaderAhead());
     w.deliver(1, 3);

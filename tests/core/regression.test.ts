@@ -127,7 +127,8 @@ describe("a message that a correct node sends", () => {
   it("may acknowledge entries to a leader that has stepped down within the term", () => {
     const leader = new TestNode().become(Role.LEADER);
     leader.now += LONG;
-    leader.node.timer(leader.now, TimerKind.HEARTBEAT);
+    const { electionTimeout, heartbeat } = leader.node.plan;
+    for (let ms = 0; ms < electionTimeout; ms += heartbeat) leader.node.timer(leader.now, TimerKind.HEARTBEAT);
     expect(leader.node.role).toBe(Role.FOLLOWER);
     expect(leader.acknowledge(1)).toBe(StatusCode.STALE);
   });

@@ -65,6 +65,8 @@ export const slowProcessors = slowCluster((context, timeline) => {
   const slice = timeout / 10;
   const phases = timeline.world.nodes.map(() => random.below(period));
   note(`each node runs for ${slice} of every ${period} ms`);
+  // When the stalls begin, a follower may miss two turns of its leader, and ask for pre-votes in vain.
+  for (const node of timeline.world.nodes) if (!node.leads) timeline.steady.delete(node);
   timeline.isRunning = ({ id }) => (timeline.now + (phases[id - 1] as number)) % period < slice;
   return 2 * period;
 });

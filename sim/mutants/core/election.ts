@@ -138,8 +138,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     name: "no-check-quorum",
     rule: "A leader that heard no quorum for an election timeout steps down.",
     file: "assembly/raft/replication.ts",
-    text: "if (n.contactBase >= since || quorumActive(n, since)) {",
-    instead: "if (n.contactBase >= since || true) {",
+    text: "n.contactBase >= since || quorumActive(n, since)",
+    instead: "true",
   },
   {
     name: "higher-term-ignored",

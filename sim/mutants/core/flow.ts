@@ -4,7 +4,12 @@ import type { Mutant } from "../mutant.js";
 
 const CREDIT = "assembly/raft/credit.ts";
 const OUTBOX = "assembly/raft/outbox.ts";
+const PACE = "assembly/raft/pace.ts";
+const REPLICATION = "assembly/raft/replication.ts";
 const SNAPSHOT = "assembly/raft/snapshot.ts";
+
+const CHUNK_REPLY = "  if ((due & Due.SNAPSHOT_REPLY) != 0) sendSnapshotReply<Sink>(n, peer);\n";
+const APPEND_REPLY = "  if ((due & Due.APPEND_REPLY) != 0) sendAppendReply<Sink>(n, peer);\n";
 
 export const FLOW_MUTANTS: readonly Mutant[] = [
   {
@@ -69,5 +74,89 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     file: SNAPSHOT,
     text: " | (peer.latency == 0));",
     instead: " | true);",
+  },
+  {
+    name: "contact-dates-from-sending",
+    rule: "Contact with a follower dates from the arrival of its reply.",
+    file: REPLICATION,
+    text: "peer.lastAck = n.now;",
+    instead: "peer.lastAck = max(peer.lastAck, reply.sent);",
+  },
+  {
+    name: "stall-blamed-on-followers",
+    rule: "A leader does not count the time in which it did not run.",
+    file: PACE,
+    text: "return n.electionDelay >= plan.electionTimeout;",
+    instead: "return true;",
+  },
+  {
+    name: "answered-heartbeats-counted",
+    rule: "Only unanswered heartbeats count against a stalled leader.",
+    file: PACE,
+    text: "(quorumActive(n, n.electionBase) ? 0 : n.electionDelay)",
+    instead: "n.electionDelay",
+  },
+  {
+    name: "no-receipts",
+    rule: "A follower with a slow disk tells the leader at once that a message has arrived.",
+    file: OUTBOX,
+    text: "if (needsReceipt(n, peer))",
+    instead: "if (false)",
+  },
+  {
+    name: "receipt-acknowledges-entries",
+    rule: "A receipt acknowledges no entry.",
+    file: OUTBOX,
+    text: "  body.match = 0;\n",
+    instead: "",
+  },
+  {
+    name: "receipt-before-the-term",
+    rule: "No receipt leaves before the term and the vote are durable.",
+    file: PACE,
+    text: "if (n.hardStatePending != 0) return false;",
+    instead: "",
+  },
+  {
+    name: "durable-term-not-noticed",
+    rule: "The report of a durable hard state lets receipts leave.",
+    file: REPLICATION,
+    text: "if (term == n.term) n.hardStatePending = 0;",
+    instead: "if ((term == n.term) & (index != 0)) n.hardStatePending = 0;",
+  },
+  {
+    name: "receipts-flood-the-disk",
+    rule: "Receipts ask for no more than the disk writes in time.",
+    file: PACE,
+    text: "((waiting <= MIN_BACKLOG) | keepsUp)",
+    instead: "true",
+  },
+  {
+    name: "receipts-flood-the-window",
+    rule: "Receipts ask for no more than the window holds.",
+    file: PACE,
+    text: " & (waiting <= plan.windowBytes / 2)",
+    instead: "",
+  },
+  {
+    name: "receipts-beside-a-witness",
+    rule: "Receipts do not keep a witness from standing in for a full member.",
+    file: PACE,
+    text: "(member.id != planOf(n).id)) return false;",
+    instead: "false) return false;",
+  },
+  {
+    name: "long-link-without-a-queue",
+    rule: "The credit also grows on a link whose round trip leaves no reserve.",
+    file: CREDIT,
+    text: "max(reserved, lone + timeout / 4)",
+    instead: "reserved",
+  },
+  {
+    name: "chunk-answered-after-the-heartbeat",
+    rule: "The reply to a chunk leaves before that to a later heartbeat.",
+    file: OUTBOX,
+    text: CHUNK_REPLY + APPEND_REPLY,
+    instead: APPEND_REPLY + CHUNK_REPLY,
   },
 ];

@@ -232,13 +232,6 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     instead: "",
   },
   {
-    name: "late-answer-takes-contact-back",
-    rule: "A late answer does not make a leader forget that it has been answered since.",
-    file: REPLICATION,
-    text: "peer.lastAck = max(peer.lastAck, reply.sent);",
-    instead: "peer.lastAck = reply.sent;",
-  },
-  {
     name: "lost-log-taken-for-a-late-rejection",
     rule: "A follower that lost what it had acknowledged is sent it again.",
     file: REPLICATION,

@@ -107,7 +107,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "chunk-repeated-with-every-heartbeat",
     rule: "A chunk is not sent again before a later message has been answered.",
     file: "assembly/raft/outbox.ts",
-    text: "heartbeat & (peer.lastAck > peer.chunkSent)",
+    text: "heartbeat & (peer.leaseBase > peer.chunkSent)",
     instead: "heartbeat",
   },
   {

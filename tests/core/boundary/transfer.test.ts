@@ -45,6 +45,23 @@ function quiescentLeader(): TestNode {
   return node;
 }
 
+describe("the end of a term", () => {
+  it.each([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE])("is refused in role %i", (role) => {
+    const node = new TestNode().become(role);
+    expect(node.rejection(() => node.node.endTerm(node.now))).toBe(NOT_LEADER);
+  });
+
+  it.each([leader, quiescentLeader])("makes a leader a follower in the next term, which then campaigns", (make) => {
+    const node = make();
+    const { term } = node.node;
+    expect(node.node.endTerm(node.now)).toBe(OK);
+    node.flush();
+    expect(node.node).toMatchObject({ role: Role.FOLLOWER, term: term + 1, vote: 0, leader: 0, quiescent: false });
+    node.timeOut();
+    expect(node.node.role).toBe(Role.PRE_CANDIDATE);
+  });
+});
+
 describe("a transfer", () => {
   it.each([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE])("is refused in role %i", (role) => {
     const node = new TestNode().become(role);

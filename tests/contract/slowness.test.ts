@@ -1,0 +1,155 @@
+/** A slow disk or a stalled process is no failure (assembly/raft/pace.ts; docs/adr/core/R25-flow-control.md). */
+
+import { describe, expect, it } from "vitest";
+import { MemberRole, TimerKind } from "../../host/core/abi.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, Scenario, type ScenarioOptions } from "./support/scenario.js";
+
+const { electionTimeout: TIMEOUT, heartbeat: HEARTBEAT } = CAPACITY;
+const { VOTER, WITNESS } = MemberRole;
+const RECEIPT = "2 -> 1 APPENDED t1 match=0";
+/** A plan whose window is far larger than a backlog of 128 KiB, and commands of which three exceed that. */
+const ROOMY = { windowBytes: 1 << 20, maxMessage: 1 << 16, inflightBytes: 1 << 16, uncommittedBytes: 1 << 19 };
+const LONG_COMMAND = "x".repeat(50_000);
+
+describe.each(cores)("slowness on $name", ({ make }) => {
+  /** Node 1 leads, and needs node 2, whose disk has not written the leader's last entry yet. */
+  function writing(options: Partial<ScenarioOptions> = {}, command = "x"): Scenario {
+    const w = new Scenario(make(), { nodes: 3, slowDisks: true, ...options });
+    w.elect(1);
+    w.isolate(3);
+    w.propose(1, command);
+    w.durable(1);
+    w.deliver(1, 2);
+    return w;
+  }
+
+  /** A heartbeat interval passes, and node 2 gets a heartbeat. */
+  function beat(w: Scenario, leader = 1): void {
+    w.advance(2, HEARTBEAT);
+    w.heartbeat(leader);
+    w.deliver(leader, 2);
+  }
+
+  it("a follower with a slow disk sends a receipt, which commits nothing", () => {
+    const w = writing();
+    expect(w.inFlight(2, 1)).toEqual([]);
+    beat(w);
+    expect(w.inFlight(2, 1)).toEqual([RECEIPT]);
+    w.deliver(2, 1);
+    expect(w.describe(1)).toBe("LEADER t1 commit=1");
+    w.durable(2);
+    w.deliver(2, 1);
+    expect(w.describe(1)).toBe("LEADER t1 commit=2");
+  });
+
+  it("receipts keep the leader in contact, and confirm its reads", () => {
+    const w = writing();
+    for (let ms = 0; ms < 2 * TIMEOUT; ms += HEARTBEAT) {
+      beat(w);
+      w.deliverAmong(1, 2);
+    }
+    const read = w.read(1);
+    w.deliverAmong(1, 2);
+    expect([w.describe(1), read.state]).toEqual(["LEADER t1 commit=1", "answered"]);
+  });
+
+  it("a receipt goes ahead at once if the latest sync was slow, but only if the reply has to wait", () => {
+    const w = writing();
+    w.advance(2, HEARTBEAT);
+    w.deliverAll();
+    beat(w);
+    expect(w.inFlight(2, 1)).toEqual(["2 -> 1 APPENDED t1 match=2"]);
+    w.deliverAll();
+    w.propose(1, "y");
+    w.deliver(1, 2);
+    expect(w.inFlight(2, 1)).toEqual([RECEIPT]);
+    // This sync is fast.
+    w.deliverAll();
+    w.propose(1, "z");
+    w.deliver(1, 2);
+    expect(w.inFlight(2, 1)).toEqual([]);
+  });
+
+  it("no receipt leaves before the follower's term is durable, and the first one after that", () => {
+    const w = writing();
+    w.heal();
+    w.isolate(2);
+    w.deliverAmong(1, 3);
+    w.heartbeat(1);
+    w.deliverAmong(1, 3);
+    w.durable(3);
+    w.forgetLeaders();
+    w.heartbeat(1);
+    w.expire(1);
+    for (let i = 0; i < 3; i++) {
+      w.deliverAmong(1, 3);
+      if (!w.node(1).leads) for (const id of [1, 3]) w.durable(id);
+    }
+    w.heal();
+    beat(w);
+    expect(w.inFlight(2, 1)).toEqual([]);
+    // The entry of term 1, and then term 2. The leader's new entry is not durable yet.
+    w.durable(2, 2);
+    w.deliverAmong(1, 2);
+    beat(w);
+    expect(w.inFlight(2, 1)).toEqual(["2 -> 1 APPENDED t2 match=0"]);
+  });
+
+  it.each([
+    { limit: "half of its window", capacity: { windowBytes: 1024 }, command: "x".repeat(120), most: 4 },
+    { limit: "what its disk is known to write in time", capacity: ROOMY, command: LONG_COMMAND, most: 3 },
+  ])("receipts ask for more entries, up to $limit", ({ capacity, command, most }) => {
+    const w = new Scenario(make(), { nodes: 3, slowDisks: true, capacity: { ...capacity, inflightMessages: 1 } });
+    w.elect(1);
+    for (let i = 0; i < 10; i++) {
+      w.propose(1, command);
+      for (const id of [1, 3]) {
+        w.deliverAmong(1, 3);
+        w.durable(id);
+      }
+      beat(w);
+      w.deliverAmong(1, 2);
+    }
+    expect(w.state(1).last).toBe(11);
+    expect(w.state(2).last - 1).toBe(most);
+  });
+
+  it("a full member beside a witness sends no receipt, so that the witness can stand in for it", () => {
+    const w = writing({ members: [{ id: 1 }, { id: 2 }, { id: 3, roles: VOTER | WITNESS }] });
+    beat(w);
+    expect(w.inFlight(2, 1)).toEqual([]);
+  });
+
+  it("a leader does not count the time in which it did not run, but it does count its heartbeats", () => {
+    const w = new Scenario(make(), { nodes: 3 });
+    w.elect(1);
+    w.rounds(1);
+    w.isolate(1);
+    let timers = 0;
+    for (; w.node(1).leads && timers < TIMEOUT; timers++) {
+      w.advance(1, 3 * TIMEOUT);
+      w.world.fire(w.node(1), TimerKind.HEARTBEAT);
+    }
+    expect(timers).toBe(TIMEOUT / HEARTBEAT);
+  });
+
+  it("a stalled leader stays for as long as its heartbeats are answered", () => {
+    const w = new Scenario(make(), { nodes: 3 });
+    w.elect(1);
+    for (let i = 0; i < TIMEOUT; i++) {
+      w.advance(1, 3 * TIMEOUT);
+      w.world.fire(w.node(1), TimerKind.HEARTBEAT);
+      w.deliverAll();
+    }
+    expect(w.describe(1)).toBe("LEADER t1 commit=1");
+  });
+
+  it("a script deposes a leader with one late timer", () => {
+    const w = new Scenario(make(), { nodes: 3 });
+    w.elect(1);
+    w.advance(1, TIMEOUT + 1);
+    w.heartbeat(1);
+    expect(w.describe(1)).toBe("FOLLOWER t1 commit=1");
+  });
+});
