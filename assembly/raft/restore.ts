@@ -63,5 +63,7 @@ export function restoreEntries(n: Node, entries: usize, length: u32): i32 {
 export function start(n: Node): void {
   n.lastHeard = n.now;
   n.round = planOf(n).incarnation;
+  // The host may have taken the term from the snapshot, and may still be writing it.
+  n.hardStatePending = u16(n.term == n.snapshotTerm);
   restartElectionTimer(n);
 }
