@@ -257,8 +257,9 @@ MaySend(n, r, m) ==
             /\ r.role = "leader"
             /\ m.prevIndex + Len(m.entries) <= Len(r.log)
             /\ m = AppendMessage(n, m.to, r, m.prevIndex, Len(m.entries))
+          \* With match 0, it may be a receipt, which only says that the leader's message has arrived.
        [] m.kind = "AppendReply"    ->
-            m.term = r.term /\ m.match = IF m.to = r.leader THEN r.verified ELSE 0
+            m.term = r.term /\ m.match \in {0, IF m.to = r.leader THEN r.verified ELSE 0}
        [] m.kind = "Snapshot"       ->
             r.role = "leader" /\ r.snapshot > 0
             /\ m = SnapshotMessage(n, m.to, r.term, r.snapshot, TermAt(r.log, r.snapshot))
@@ -272,7 +273,7 @@ MaySend(n, r, m) ==
 MustWait(d, m) ==
   CASE m.kind \in {"PreVoteRequest", "ConsentRequest", "PreVoteReply"} -> FALSE
     [] m.kind \in {"VoteRequest", "VoteReply"} -> Kept("a vote is durable before it is given")
-    [] m.kind = "AppendReply" -> Kept("what is acknowledged is durable")
+    [] m.kind = "AppendReply" /\ m.match > 0 -> Kept("what is acknowledged is durable")
     [] m.kind = "ReadRequest" -> TRUE
     [] OTHER -> d.term # m.term
 
@@ -512,7 +513,7 @@ Sendable(n) ==
         {VoteRequest("PreVoteRequest", n, p, r.term + 1, r.log), VoteRequest("VoteRequest", n, p, r.term, r.log),
          VoteRequest("ConsentRequest", n, p, r.term + 1, r.log),
          VoteReply("PreVoteReply", n, p, r.term, FALSE), VoteReply("VoteReply", n, p, r.term, r.vote = p),
-         Acknowledgement(n, p, r.term, IF p = r.leader THEN r.verified ELSE 0),
+         Acknowledgement(n, p, r.term, IF p = r.leader THEN r.verified ELSE 0), Acknowledgement(n, p, r.term, 0),
          SnapshotMessage(n, p, r.term, r.snapshot, TermAt(r.log, r.snapshot))}
         \union {Message(kind, n, p, r.term) : kind \in kinds}
         \union UNION {{AppendMessage(n, p, r, prev, count) : count \in 0 .. Len(r.log) - prev} :
