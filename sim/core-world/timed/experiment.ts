@@ -26,8 +26,8 @@ export interface ExperimentContext {
   open(setup: Setup): Timeline;
   /** Adds a line to the run's report. */
   note(line: string): void;
-  /** Says that the run is beyond a documented limit from now on, so that the given rules need not hold. */
-  exceed(limit: string, ...rules: string[]): void;
+  /** Says that the run has met a documented limit, which a campaign counts. */
+  meet(limit: string): void;
 }
 
 /** Runs to its end, or reports a broken rule through its world. */

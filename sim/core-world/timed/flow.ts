@@ -14,6 +14,8 @@ import { isChunk, type Timeline, Transmitter } from "./timeline.js";
 /** The rule that data flows at no less than FLOOR of the allowed rate. */
 export const FLOW = "data flows as fast as the line allows";
 const FLOOR = 0.8;
+/** A documented limit: above this share of the election timeout, a round trip may keep entries at a lower floor. */
+const LONG_LINK = { name: "entries on a long link", roundTrip: 0.4, floor: 0.6 };
 
 /** The election timeouts in which flow control may adapt, and then those over which the rate is measured. */
 const WARM_UP = 20;
@@ -66,6 +68,8 @@ interface Flow {
   readonly name: string;
   /** The rate that bandwidth, window and round trip allow, in bytes per ms. */
   readonly allowed: number;
+  /** Whether it may meet the limit LONG_LINK. */
+  readonly isLong?: boolean;
   /** The bytes that have arrived so far. */
   arrived(): number;
 }
@@ -75,15 +79,20 @@ function describePath({ bandwidth, roundTrip, sync }: Path): string {
 }
 
 /** Lets flow control adapt, and then checks the rate of each flow. */
-export function checkFlows({ note, timeout }: ExperimentContext, timeline: Timeline, flows: readonly Flow[]): void {
+export function checkFlows(
+  { meet, note, timeout }: ExperimentContext,
+  timeline: Timeline,
+  flows: readonly Flow[],
+): void {
   timeline.pass(WARM_UP * timeout);
   const before = flows.map((flow) => flow.arrived());
   timeline.pass(MEASURED * timeout);
-  for (const [i, { allowed, arrived, name }] of flows.entries()) {
+  for (const [i, { allowed, arrived, isLong = false, name }] of flows.entries()) {
     const share = (arrived() - (before[i] as number)) / (MEASURED * timeout * allowed);
     const line = `${name}: ${Math.round(100 * share)} % of ${Math.round(allowed)} bytes/ms`;
     note(line);
-    if (share < FLOOR) timeline.world.report(FLOW, line);
+    if (share < (isLong ? LONG_LINK.floor : FLOOR)) timeline.world.report(FLOW, line);
+    if (share < FLOOR) meet(LONG_LINK.name);
   }
 }
 
@@ -125,9 +134,11 @@ export const entryFlow: Experiment = (context) => {
   const flows = [...paths].map(([node, path]) => ({
     name: `entries of ${size} bytes to node ${node.id} (${describePath(path)})`,
     allowed: rateOf(path) <= majorityRate ? rateOf(path) : slowestRate,
+    isLong: path.roundTrip > LONG_LINK.roundTrip * timeout,
     arrived: () => node.disk.durable.last * size,
   }));
-  const commits = { name: "commits", allowed: slowestRate, arrived: () => timeline.world.committed * size };
+  const isLong = flows.some((flow) => flow.isLong);
+  const commits = { name: "commits", allowed: slowestRate, isLong, arrived: () => timeline.world.committed * size };
   checkFlows(context, timeline, [...flows, commits]);
 };
 

@@ -42,7 +42,7 @@ export interface TimedResult {
   /** How often a leader noticed that a follower had lost entries. */
   readonly regressions: number;
   readonly digest: string;
-  /** The documented limit that ended the run; null if none did. */
+  /** The documented limit that the run has met; null if it met none. */
   readonly limit: string | null;
   /** The rule that was broken, and how; null if none was. */
   readonly rule: string | null;
@@ -95,17 +95,15 @@ export function runTimed(seed: number, core: CoreUnderTest): TimedResult {
     if (timeline === undefined) throw new Error(`the experiment "${experiment}" has no world`);
     return timeline.world;
   };
-  const limitsByRule = new Map<string, string>();
-  const exceed = (limit: string, ...rules: string[]) => {
-    for (const rule of rules) limitsByRule.set(rule, limit);
+  let limit = null as string | null;
+  const meet = (met: string) => {
+    limit = met;
   };
-  const context = { random, timeout, open, exceed, note: (line: string) => void notes.push(line) };
-  const ending = firstBroken({ report: (rule, detail) => opened().report(rule, detail) }, () =>
+  const context = { random, timeout, open, meet, note: (line: string) => void notes.push(line) };
+  const broken = firstBroken({ report: (rule, detail) => opened().report(rule, detail) }, () =>
     EXPERIMENTS[experiment](context),
   );
-  const limit = (ending && limitsByRule.get(ending.rule)) ?? null;
   if (limit !== null) notes.push(`met a documented limit: ${limit}`);
-  const broken = limit === null ? ending : null;
   const world = opened();
   world.close();
   return {

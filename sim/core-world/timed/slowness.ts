@@ -17,7 +17,7 @@ const FAILOVER_TIMEOUTS = 200;
 /** Ten times in each election timeout, the clients fill the uncommitted entries up to this many bytes. */
 const UNCOMMITTED = 32 * KIB;
 
-/** Makes all nodes or links slow. Returns the longest time that a command should then need, in ms. */
+/** Makes all nodes or links slow. Returns the rate at which commits must then flow, in bytes per ms. */
 type Slowdown = (context: ExperimentContext, timeline: Timeline) => number;
 
 function slowCluster(slowDown: Slowdown): Experiment {
@@ -30,13 +30,13 @@ function slowCluster(slowDown: Slowdown): Experiment {
     for (const node of world.nodes) timeline.steady.add(node);
     const size = pick(random, [256, KIB, 2 * KIB]);
     const load = (node: SimNode) => propose(timeline, node, size - EntryFrame.HEADER, Number.POSITIVE_INFINITY);
-    const commandTime = slowDown(context, timeline) + timeout / 10;
+    const allowed = slowDown(context, timeline);
     timeline.onTick = () => {
       if (timeline.now % (timeout / 10) !== 0) return;
       for (const node of world.nodes) if (node.leads && timeline.isRunning(node)) load(node);
     };
     const arrived = () => world.committed * size;
-    checkFlows(context, timeline, [{ name: `commits of ${size} bytes`, allowed: UNCOMMITTED / commandTime, arrived }]);
+    checkFlows(context, timeline, [{ name: `commits of ${size} bytes`, allowed, arrived }]);
     timeline.steady.clear();
     timeline.crash(leader);
     const { last } = leader.disk.written;
@@ -55,8 +55,8 @@ export const slowDisks = slowCluster((context, timeline) => {
   const syncs = nodes.map(() => shared ?? drawTime(context, 0.25));
   context.note(`syncs of ${syncs.join(", ")} ms`);
   for (const [i, node] of nodes.entries()) timeline.setSyncDuration(node, syncs[i] as number);
-  // A write may wait for the previous sync.
-  return 2 * Math.max(...syncs);
+  // A write may wait for the clients' turn, and then for the previous sync.
+  return UNCOMMITTED / (context.timeout / 10 + 2 * Math.max(...syncs));
 });
 
 export const slowProcessors = slowCluster((context, timeline) => {
@@ -68,7 +68,8 @@ export const slowProcessors = slowCluster((context, timeline) => {
   // When the stalls begin, a follower may miss two turns of its leader, and ask for pre-votes in vain.
   for (const node of timeline.world.nodes) if (!node.leads) timeline.steady.delete(node);
   timeline.isRunning = ({ id }) => (timeline.now + (phases[id - 1] as number)) % period < slice;
-  return 2 * period;
+  // A stall looks like a full link, so the credit may stay at its minimum.
+  return KIB / period;
 });
 
 export const slowLinks = slowCluster((context, timeline) => {
@@ -77,5 +78,5 @@ export const slowLinks = slowCluster((context, timeline) => {
   context.note(`round trips of ${roundTrip} ms`);
   for (const node of nodes) for (const other of nodes.slice(node.id)) timeline.connect(node, other, roundTrip);
   // On a long link, the credit for a burst expires while the clients wait.
-  return 4 * roundTrip;
+  return UNCOMMITTED / (4 * roundTrip);
 });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { coreSimulator } from "../../../sim/campaign/core-simulator.js";
 import { ROOMY_CAPACITY } from "../../../sim/core-world/settings.js";
-import { EXPERIMENT_NAMES, runTimed } from "../../../sim/core-world/timed/run.js";
+import { EXPERIMENT_NAMES, ROTATION, runTimed } from "../../../sim/core-world/timed/run.js";
 import { PROGRESS, Timeline } from "../../../sim/core-world/timed/timeline.js";
 import { V8Core } from "../../../sim/index.js";
 import { longTest } from "../../support/extent.js";
@@ -11,7 +11,7 @@ import { longTest } from "../../support/extent.js";
 const core = new V8Core();
 
 describe("timed runs", () => {
-  longTest.each(EXPERIMENT_NAMES.map((name, seed) => ({ name, seed })))(
+  longTest.each(EXPERIMENT_NAMES.map((name) => ({ name, seed: ROTATION.indexOf(name) })))(
     "$name breaks no rule, and repeats",
     ({ name, seed }) => {
       const result = runTimed(seed, core);
@@ -21,19 +21,23 @@ describe("timed runs", () => {
   );
 
   it("a follower with an older log is noticed", () => {
-    expect(runTimed(EXPERIMENT_NAMES.indexOf("older log"), core).regressions).toBe(1);
+    expect(runTimed(ROTATION.indexOf("older log"), core).regressions).toBe(1);
   });
 
   longTest.each([
-    { seed: 122262799, limit: "a lost chunk to a needed follower" },
-    { seed: 44472805, limit: "a lost chunk to a needed follower" },
-    { seed: 122263698, limit: "a slow disk under full load" },
-    { seed: 122263986, limit: "a slow disk under full load" },
-  ])("seed $seed meets $limit, which a campaign counts", ({ limit, seed }) => {
+    { seed: 122262799, what: "a lost chunk to a needed follower" },
+    { seed: 35614795, what: "a chunk that arrives with a later heartbeat" },
+    { seed: 122263962, what: "a slow disk under full load" },
+    { seed: 1764, what: "a follower that gets entries and cannot answer" },
+  ])("seed $seed has $what, and meets no limit", ({ seed }) => {
+    expect(runTimed(seed, core)).toMatchObject({ violation: null, limit: null });
+  });
+
+  longTest("a campaign counts a run whose entries flow more slowly on a long link", () => {
     const simulator = coreSimulator(() => core, []);
     const tally = simulator.emptyTally();
-    expect(simulator.run(16 * seed, tally)).toBeNull();
-    expect(tally.probes[`limit: ${limit}`]).toBe(1);
+    expect(simulator.run(711663552, tally)).toBeNull();
+    expect(tally.probes["limit: entries on a long link"]).toBe(1);
   });
 
   it("are part of a campaign", () => {
