@@ -20,8 +20,22 @@ import { figuresOf, outcomeOf } from "../../sim/mutants/report.js";
 
 const HINT = "`npm run evidence` says what is missing, and how to produce it";
 
+/** The core whose reports count. Between two releases, that may be the previous one, if the index says so. */
+function provenCore(changelog: string, index: string): string {
+  const previous = /are of the previous core,\s+`([0-9a-f]{64})`/.exec(index)?.[1];
+  return previous !== undefined && /^## Unreleased$/m.test(changelog) ? previous : builtCore();
+}
+
 describe("the evidence", () => {
-  const core = builtCore();
+  const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
+  const core = provenCore(read("CHANGELOG.md"), read(`${DIRECTORY}/README.md`));
+
+  it("of a previous core never counts for a release", () => {
+    const index = `These reports are of the previous core, \`${"0".repeat(64)}\`.`;
+    expect(provenCore("## Unreleased\n", index)).toBe("0".repeat(64));
+    expect(provenCore("## 9.0.0\n", index)).toBe(builtCore());
+    expect(provenCore("## Unreleased\n", "")).toBe(builtCore());
+  });
 
   it("has no report of another core", () => {
     const reports = readdirSync(join(ROOT, DIRECTORY)).filter((name) => /-[0-9a-f]{12}\.md$/.test(name));
