@@ -12,6 +12,7 @@ export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
 const BUN = `npm:@oven/bun-${process.platform}-${process.arch === "arm64" ? "aarch64" : process.arch}`;
+const DENO = `npm:@deno/${process.platform}-${process.arch}${process.platform === "linux" ? "-glibc" : ""}`;
 
 /** Whether this Node's `node:sqlite` is usable. Before 22.16, it cannot tell whether a transaction is open. */
 export const HAS_NODE_SQLITE = process.versions.node.localeCompare("22.16", "en", { numeric: true }) > 0;
@@ -35,7 +36,7 @@ const PACKAGES = {
   "better-sqlite3": Number.parseInt(process.versions.node, 10) < 26 ? "12.6.2" : NEWEST["better-sqlite3"],
   bun: "1.5.0",
   "bun-1.3": `${BUN}@1.3.11`,
-  deno: "2.9.6",
+  deno: `${DENO}@2.9.10`,
   "drizzle-orm": "0.45.4",
   express: "5.3.0",
   "express-session": "1.19.0",
@@ -95,7 +96,7 @@ export const RUNTIMES = {
   "Node 26": join(NEWEST_DIRECTORY, "node_modules/node-26/bin/node"),
   Bun: join(MODULES, ".bin/bun"),
   "Bun 1.3": join(MODULES, "bun-1.3/bin/bun"),
-  Deno: join(MODULES, ".bin/deno"),
+  Deno: join(MODULES, "deno/deno"),
   workerd: join(MODULES, ".bin/workerd"),
 };
 
@@ -104,7 +105,7 @@ export const RUNTIMES = {
  */
 export async function missing() {
   const title = "Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages";
-  const withScripts = ["prebuild-install", "better-sqlite3", "bun", "deno", "workerd"];
+  const withScripts = ["prebuild-install", "better-sqlite3", "bun", "workerd"];
   const installed = await Promise.all([install(title, RUNTIMES_DIRECTORY, PACKAGES, { withScripts }), installNewest()]);
   return installed.includes(false) ? "npm test -- --long runtimes" : undefined;
 }
