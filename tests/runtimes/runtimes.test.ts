@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { type ClientRequest, get as getPlainly, Agent as PlainAgent } from "node:http";
 import { Agent, get } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -37,7 +38,20 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   Deno: "where no thread can be started",
 };
 
+async function statusOf(request: ClientRequest): Promise<number> {
+  const [response] = await once(request, "response");
+  await once(response.resume(), "end");
+  return response.statusCode;
+}
+
 describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
+  /** Serves a replica, and resolves with its URL. */
+  async function serve(...args: string[]): Promise<string> {
+    const server = spawn(program, [...flags, "tls-port.mjs", ...args], { cwd: projectWithPrograms() });
+    onTestFinished(() => void server.kill());
+    return (await once(createInterface(server.stdout), "line"))[0];
+  }
+
   exhaustiveTest("passes the library's tests", { timeout: SUITES_TIMEOUT + 20_000 }, async () => {
     const args = [
       ...flags,
@@ -55,18 +69,17 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
   });
 
+  it("answers each request of a client that reuses its connections", async () => {
+    const [url, agent] = [await serve(), new PlainAgent({ keepAlive: true })];
+    for (let i = 0; i < 10; i++) expect(await statusOf(getPlainly(`${url}/livez`, { agent }))).toBe(200);
+  });
+
   it("trusts a client that resumes its TLS session only if it trusted it before", async () => {
     const [authority, stranger] = [new TestAuthority(), new TestAuthority()];
-    const server = spawn(program, [...flags, "tls-port.mjs", authority.directory], { cwd: projectWithPrograms() });
-    onTestFinished(() => void server.kill());
-    const [url] = await once(createInterface(server.stdout), "line");
+    const url = await serve(authority.directory);
     // An agent resumes the session of its previous connection.
     const agents = [authority, stranger].map((signer) => new Agent(signer.unchecked(1, authority).current.options));
-    const ask = async (agent: Agent) => {
-      const [response] = await once(get(`${url}/v1/members`, { agent }), "response");
-      await once(response.resume(), "end");
-      return response.statusCode;
-    };
+    const ask = (agent: Agent) => statusOf(get(`${url}/v1/members`, { agent }));
     for (let i = 0; i < 3; i++) expect(await Promise.all(agents.map(ask))).toEqual([200, 401]);
   });
 });

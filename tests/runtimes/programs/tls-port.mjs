@@ -1,4 +1,4 @@
-/** Serves a replica under TLS, and prints the port's URL. Argument: a directory of certificates. */
+/** Serves a replica, and prints the port's URL. Argument: for TLS, a directory of certificates. */
 
 // @ts-nocheck: it imports the built package
 import { defineMachine, startReplica } from "metalraft/replica";

@@ -42,8 +42,10 @@ export class Http1Server {
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
+    // Deno closes each idle connection of a server that does not listen itself. With 1 ms, `Keep-Alive` tells clients so.
+    const keepAliveTimeout = "Deno" in globalThis ? 1 : options.timeouts.idle;
     // Without a `Host`, Node would refuse a request without a reason.
-    this.#server = createServer({ keepAliveTimeout: options.timeouts.idle, requireHostHeader: false });
+    this.#server = createServer({ keepAliveTimeout, requireHostHeader: false });
     for (const event of ["request", "checkContinue", "checkExpectation"]) this.#server.on(event, this.#begin);
     this.#server.on("clientError", (error, socket) => {
       const connection = this.#connections.get(socket);
