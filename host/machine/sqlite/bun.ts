@@ -1,5 +1,6 @@
 /** Works around the ways in which `bun:sqlite` differs from the other drivers. */
 
+import { runsBefore } from "../../base/old-runtimes.js";
 import type { SqliteDatabase } from "./driver.js";
 import { COMMENT, splitScript } from "./sql-text.js";
 
@@ -8,18 +9,13 @@ type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: 
 /** Matches a character that SQLite does not take for white space. */
 const NOT_BLANK = /[^ \t\n\v\f\r\ufeff]/;
 
-function isBunBefore(release: string): boolean | undefined {
-  const version = process.versions["bun"];
-  return version === undefined ? undefined : version.localeCompare(release, "en", { numeric: true }) < 0;
-}
-
 /**
  * Makes a script fail at its first error. Before Bun 1.4.4, `exec` and `run` ignore the error of a statement if any
  * text follows its semicolon, so each statement runs by itself.
  * @returns whether the driver needs that
  */
 export function exposeScriptErrors(db: SqliteDatabase): boolean {
-  if (!isBunBefore("1.4.4")) return false;
+  if (!runsBefore("bun", "1.4.4")) return false;
   for (const method of ["exec", "run"]) {
     const execute: Execute | undefined = Reflect.get(db, method)?.bind(db);
     if (execute === undefined) continue;
@@ -49,6 +45,6 @@ export function exposeScriptErrors(db: SqliteDatabase): boolean {
  * connections inherit its stale locks and its deleted "-shm" file. Before Bun 1.4, `true` only makes `close` throw.
  */
 export function closeNow(db: { close(isImmediate?: boolean): unknown }): void {
-  if (isBunBefore("1.4") === false) db.close(true);
+  if ("bun" in process.versions && !runsBefore("bun", "1.4")) db.close(true);
   else db.close();
 }

@@ -2,6 +2,7 @@
 
 import type { Socket } from "node:net";
 import { createServer, type SecureVersion, type Server, type TLSSocket } from "node:tls";
+import { BUN_HINT, runsBefore, warnOfRuntime } from "../../base/old-runtimes.js";
 import { formatAddress } from "../address.js";
 import type { CredentialSource, LoadedCredentials } from "./credentials.js";
 import { checkResumption } from "./trust.js";
@@ -29,6 +30,7 @@ export class Acceptor {
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
+    if (runsBefore("bun", "1.4")) warnOfRuntime(`TLS ports never answer on this Bun: ${BUN_HINT}`);
     const { credentials, minVersion, timeoutMs, protocols } = options;
     this.#used = credentials.current;
     this.#server = createServer({

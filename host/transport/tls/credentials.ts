@@ -8,6 +8,7 @@ import { statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { fullPath } from "../../base/full-path.js";
+import { BUN_HINT, runsBefore } from "../../base/old-runtimes.js";
 import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
@@ -101,6 +102,8 @@ export class Credentials implements CredentialSource {
   }
 
   async selfTest(): Promise<void> {
+    // The test would hang.
+    if (runsBefore("bun", "1.4")) throw new TransportError(`TLS ports never answer on this Bun: ${BUN_HINT}`);
     this.#isSelfTested = true;
     const problem = await checkHandshake(this.#options, this.#loaded);
     if (problem !== undefined) throw new TransportError(problem);

@@ -14,6 +14,7 @@ import {
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { codeOf, reasonOf } from "../../../base/fs-errors.js";
+import { BUN_HINT, runsBefore, warnOfRuntime } from "../../../base/old-runtimes.js";
 import type { ClientResources } from "../../../http/backpressure.js";
 import { badRequest, type HttpError, type HttpErrorName, tooLarge, tooSlow } from "../../../http/http-error.js";
 import type { RequestHandler } from "../../../http/message.js";
@@ -42,6 +43,7 @@ export class Http1Server {
 
   constructor(options: Http1ServerOptions) {
     this.#options = options;
+    if (runsBefore("bun", "1.4")) warnOfRuntime(`HTTP ports never answer on this Bun: ${BUN_HINT}`);
     // Deno closes each idle connection of a server that does not listen itself. With 1 ms, `Keep-Alive` tells clients so.
     const keepAliveTimeout = "Deno" in globalThis ? 1 : options.timeouts.idle;
     // Without a `Host`, Node would refuse a request without a reason.
