@@ -274,7 +274,10 @@ export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body
   );
 }
 
-/** Begins a request to one node, on a new connection. The caller must end it. `opened` resolves once connected. */
+/**
+ * Begins a request to one node, on a new connection. The caller must end it. `opened` resolves once connected.
+ * @throws {UnsentError} if this runtime cannot send it safely
+ */
 export function requestTo(
   node: SocketAddress,
   { method, path }: Pick<AdminRequest, "method" | "path">,
@@ -282,6 +285,8 @@ export function requestTo(
   onResponse: (response: IncomingMessage) => void,
 ): { readonly asked: ClientRequest; readonly opened: Promise<void> } {
   const dialer = new Dialer(identity);
+  const problem = dialer.checkHttp();
+  if (problem !== undefined) throw new UnsentError(problem);
   const to = { host: node.host, port: node.port, createConnection: () => dialer.connect(node) };
   const asked = httpRequest({ ...to, method, path, headers: { ...userHeaders(), ...headers } }, onResponse);
   asked.once("close", () => dialer.close());

@@ -3,6 +3,7 @@
 import { Agent, type AgentOptions, type ClientRequestArgs } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
+import { BUN_HINT, runsBefore } from "../base/old-runtimes.js";
 import type { SocketAddress } from "./address.js";
 import { Names, type SeenAt } from "./names.js";
 import type { CredentialSource } from "./tls/credentials.js";
@@ -36,6 +37,13 @@ export class Dialer {
     this.whenOpen(socket, () => this.#open.add(socket));
     return socket.setNoDelay(true).setKeepAlive(true);
   };
+
+  /** Why `node:http` must not be given a request for this dialer; undefined if it may. */
+  checkHttp(): string | undefined {
+    // That Bun ignores `createConnection`, and opens a plain connection of its own.
+    if (this.#credentials === undefined || !runsBefore("bun", "1.4")) return undefined;
+    return `this Bun would send the request without TLS: ${BUN_HINT}`;
+  }
 
   /** Calls back when a socket of this dialer is connected and can send; at once if it already is. */
   whenOpen(socket: Pick<Socket, "once">, opened: () => void): void {

@@ -74,6 +74,8 @@ export class HttpMemberClient implements MemberClient {
 
   request(to: SocketAddress, given: MemberRequest): Promise<MemberOutcome> {
     const { body, headers, maxResponseBytes, method, onStart, target, timeout } = given;
+    const problem = this.#dialer.checkHttp();
+    if (problem !== undefined) return Promise.resolve({ kind: "unreachable", reason: problem });
     return new Promise((resolve) => {
       let sent = false;
       const request = httpRequest({
