@@ -6,8 +6,9 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectPlainly } from "node:net";
 import { join } from "node:path";
 import { connect, createSecureContext } from "node:tls";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { issue, makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { Dialer } from "../../../host/transport/dialer.js";
 import type { CredentialSource } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";
 import { bytesOf, cleanUp, link, newNode, startNode } from "./peers.js";
@@ -188,6 +189,20 @@ it("uses new files for new connections, and keeps what is connected", async () =
   two.transport.send(1, bytesOf("still there"));
   await one.recorder.received(1);
   expect(two.recorder.of("disconnected")).toEqual([]);
+});
+
+it("warns once of a Deno that trusts strangers, and only with TLS", () => {
+  const credentials = new TestAuthority().credentials(1);
+  const emitted = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, "deno"));
+  const warningsAfter = (deno: string, tls?: CredentialSource) => {
+    Object.assign(process.versions, { deno });
+    new Dialer(tls).close();
+    return emitted.mock.calls.length;
+  };
+  expect([warningsAfter("2.9.10", credentials), warningsAfter("2.9.6")]).toEqual([0, 0]);
+  expect([warningsAfter("2.9.6", credentials), warningsAfter("2.9.6", credentials)]).toEqual([1, 1]);
+  expect(emitted.mock.lastCall?.[0]).toContain("use Deno 2.9.10 or newer");
 });
 
 it("trusts an intermediate authority without its root", async () => {
