@@ -64,8 +64,10 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     expect(await run(ROOT, program, args, SUITES_TIMEOUT)).toMatch(/Tests +\d{2,} passed/);
   });
 
-  it("runs a durable cluster under TLS", async () => {
-    const args = [...flags, "on-disk.mjs", ...(await threePorts()), new TestAuthority().directory];
+  it.each(["a root", "an intermediate"])("runs a durable cluster under TLS, with %s as its CA", async (kind) => {
+    const authority = new TestAuthority();
+    if (kind === "an intermediate") authority.makeIntermediate();
+    const args = [...flags, "on-disk.mjs", ...(await threePorts()), authority.directory];
     expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
   });
 

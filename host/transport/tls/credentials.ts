@@ -13,7 +13,7 @@ import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TransportError } from "../../traits/transport.js";
-import { certificatesIn, keyIn, trustAnchors } from "./pem.js";
+import { certificatesIn, hasOnlyIntermediates, keyIn, trustAnchors } from "./pem.js";
 import { isPem, type PemInput, pemOrPath } from "./pem-input.js";
 import { testHandshake } from "./self-test.js";
 
@@ -200,15 +200,12 @@ function load(files: CredentialFiles): LoadedCredentials {
     throw new TransportError("a certificate and its key belong together: give both, or neither");
   }
   const names = namesOf(files);
-  const ca = trustAnchors(read(files.ca));
-  // An authority that is replaced may run out before it is removed.
-  if (!certificatesOf(names.ca, ca).some((one) => checkDates(names.ca, one) === undefined)) expectFirst(names.ca, ca);
-  let options: SecureContextOptions = { ca };
+  let options = trustIn(names.ca, read(files.ca));
   if (files.cert !== undefined && files.key !== undefined) {
     const [cert, key] = [read(files.cert), read(files.key)];
     expectFirst(names.cert, cert);
     expectKey(names.cert, cert, names.key, key);
-    options = { ca, cert, key };
+    options = { ...options, cert, key };
   }
   try {
     return { options, context: createSecureContext({ ...options, minVersion: OWN_VERSION }) };
@@ -216,6 +213,20 @@ function load(files: CredentialFiles): LoadedCredentials {
     const reason = reasonOf(error);
     throw new TransportError(`${names.cert} cannot be used for TLS: ${reason}`, { cause: error });
   }
+}
+
+/**
+ * The options that trust the authorities in a file's text.
+ * @throws {TransportError} unless one of them is valid now
+ */
+function trustIn(file: string, text: string): SecureContextOptions {
+  // An authority that is replaced may run out before it is removed.
+  const valid = certificatesOf(file, text).filter((one) => checkDates(file, one) === undefined);
+  if (valid.length === 0) expectFirst(file, text);
+  const readsTrustSettings = !("Bun" in globalThis || "Deno" in globalThis);
+  if (readsTrustSettings || valid.length === 0 || !hasOnlyIntermediates(text)) return { ca: trustAnchors(text) };
+  // Bun then trusts every listed certificate, even one that is no authority. Deno does not check their dates.
+  return { ca: valid.join("\n"), allowPartialTrustChain: true };
 }
 
 /** @param file its name, or its text already */

@@ -26,12 +26,22 @@ const TRUSTED_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b060105050
  * self-signed root. Node's option `allowPartialTrustChain` is missing before 20.18, and its servers ignore it.
  */
 export function trustAnchors(text: string): string {
-  return text.replace(CERTIFICATE, (pem, label) => {
-    const [certificate] = certificatesIn(pem);
-    if (label === "TRUSTED CERTIFICATE" || certificate?.ca !== true || certificate.checkIssued(certificate)) return pem;
+  return text.replace(CERTIFICATE, (pem) => {
+    const certificate = intermediateIn(pem);
+    if (certificate === undefined) return pem;
     const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_TLS]).toString("base64");
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END TRUSTED CERTIFICATE-----`;
   });
+}
+
+export function hasOnlyIntermediates(text: string): boolean {
+  return [...text.matchAll(CERTIFICATE)].every(([pem]) => intermediateIn(pem) !== undefined);
+}
+
+/** The certificate of one PEM block, if it is an intermediate authority without trust settings of its own. */
+function intermediateIn(pem: string): X509Certificate | undefined {
+  const [certificate] = pem.startsWith("-----BEGIN TRUSTED") ? [] : certificatesIn(pem);
+  return certificate?.ca === true && !certificate.checkIssued(certificate) ? certificate : undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Certificates for tests, in a directory that is removed when the test ends. */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { X509Certificate } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
@@ -23,6 +24,17 @@ export class TestAuthority {
       clients: [CLIENT],
       days,
     });
+  }
+
+  /** Rewrites the authority's certificate as if a root had issued it that nobody has. */
+  makeIntermediate(): X509Certificate {
+    const { ca } = this.files(1);
+    const der = Buffer.from(new X509Certificate(readFileSync(ca)).raw);
+    // The first name in a certificate is that of its issuer.
+    der.write("otherroot", der.indexOf("metalraft"));
+    const intermediate = new X509Certificate(der);
+    writeFileSync(ca, intermediate.toString());
+    return intermediate;
   }
 
   files(holder: number | string) {

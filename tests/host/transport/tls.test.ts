@@ -9,7 +9,7 @@ import { connect, createSecureContext } from "node:tls";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { issue, makeAuthority } from "../../../host/cli/certs/certificate.js";
 import { Dialer } from "../../../host/transport/dialer.js";
-import type { CredentialSource } from "../../../host/transport/tls/credentials.js";
+import { type CredentialSource, Credentials } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";
 import { bytesOf, cleanUp, link, newNode, startNode } from "./peers.js";
 
@@ -207,18 +207,24 @@ it("warns once of a Deno that trusts strangers, and only with TLS", () => {
 
 it("trusts an intermediate authority without its root", async () => {
   const authority = new TestAuthority();
-  const { ca } = authority.files(1);
-  // The first name in a certificate is that of its issuer.
-  const der = Buffer.from(new X509Certificate(readFileSync(ca)).raw);
-  der.write("otherroot", der.indexOf("metalraft"));
-  const intermediate = new X509Certificate(der);
-  expect([intermediate.issuer, intermediate.subject]).toEqual(["CN=otherroot", "CN=metalraft"]);
-  writeFileSync(ca, intermediate.toString());
+  const { issuer, subject } = authority.makeIntermediate();
+  expect([issuer, subject]).toEqual(["CN=otherroot", "CN=metalraft"]);
   const one = await startNode(1, { tls: authority.credentials(1) });
   const two = await startNode(2, { tls: authority.credentials(2) });
   await link(one, 2, two.transport.address);
   one.transport.send(2, bytesOf("there"));
   await two.recorder.received(1);
+});
+
+it("on Bun, trusts a chain without a root only if the file lists nothing but intermediates", () => {
+  const [team, other] = [new TestAuthority(), new TestAuthority()];
+  const intermediate = team.makeIntermediate().toString();
+  vi.stubGlobal("Bun", {});
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const allows = (more: string) =>
+    new Credentials({ ca: intermediate + more }).current.options.allowPartialTrustChain === true;
+  const { ca, cert } = other.files(1);
+  expect(["", readFileSync(ca, "utf8"), readFileSync(cert, "utf8")].map(allows)).toEqual([true, false, false]);
 });
 
 it("refuses files that fail a handshake, when they are replaced and at the start", async () => {
