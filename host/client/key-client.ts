@@ -44,6 +44,7 @@ const PAUSE_MAX_MS = 500;
 const MAX_ERROR_BYTES = 1 << 16;
 
 const OK = 200;
+const TOO_MANY_REQUESTS = 429;
 const NOT_IMPLEMENTED = 501;
 const UNAVAILABLE = 503;
 const OUTCOME_UNKNOWN = 504;
@@ -62,6 +63,8 @@ export interface RetryOptions {
   readonly within?: number;
   /** Also tries again if no node listens: the cluster was there before, and may come back. */
   readonly isStubborn?: boolean;
+  /** Also tries again after status 429. The default is false until {@link KeyClient.outlastRateLimits} is called. */
+  readonly outlastsRateLimits?: boolean;
   /** Asks only the nodes that are already known, and does not report retries. */
   readonly isQuiet?: boolean;
   /** Ends the request when it is aborted. */
@@ -78,6 +81,7 @@ type Attempt<T> =
       readonly next: "nobody" | "another" | "later";
       /** Whether the node has said nothing for as long as it was allowed to. */
       readonly isSilent?: boolean;
+      readonly isRateLimited?: boolean;
     };
 
 /** Reads a response whose head has taken `ms` to arrive. */
@@ -87,6 +91,7 @@ export class KeyClient {
   readonly #nodes: NodeAddress[];
   readonly #timeout: number;
   #hasDiscovered = false;
+  #outlastsRateLimits = false;
   /** The ms after which a request is also sent to the next node; undefined if only one node is asked at a time. */
   #failoverMs: number | undefined;
 
@@ -135,10 +140,10 @@ export class KeyClient {
   }
 
   /** Adds the members to the nodes that can be asked, if this user may list them. */
-  async learn(): Promise<void> {
+  async learn(retry?: RetryOptions): Promise<void> {
     const path = `${MEMBERS_PATH}?consistency=local`;
     const asked = { method: "GET", path } as const;
-    const found = await this.json(membersSchema, asked, { within: LIST_TIMEOUT_MS, isQuiet: true }).catch(
+    const found = await this.json(membersSchema, asked, { ...retry, within: LIST_TIMEOUT_MS, isQuiet: true }).catch(
       () => undefined,
     );
     for (const node of found === undefined ? [] : addressesIn(found)) {
@@ -154,6 +159,11 @@ export class KeyClient {
    */
   failOverInTime(ttl = ASSUMED_TTL_S): void {
     this.#failoverMs = Math.min(Math.max(MIN_FAILOVER_MS, ttl * 1000 * FAILOVER_SHARE), RESPONSE_TIMEOUT_MS);
+  }
+
+  /** From now on, status 429 is a reason to try again. A command that ends at once leaves that to its caller. */
+  outlastRateLimits(): void {
+    this.#outlastsRateLimits = true;
   }
 
   /** Moves the node that responded last to the end of the list, so that the others are asked first. */
@@ -190,6 +200,7 @@ export class KeyClient {
 
   async #askInTurn<T>(asked: KeyRequest, read: Reader<T>, retry: RetryOptions, skipped: number): Promise<T> {
     const { isQuiet = false, isStubborn = false, signal, within = this.#timeout } = retry;
+    const { outlastsRateLimits = this.#outlastsRateLimits } = retry;
     const deadline = performance.now() + within;
     const enough = isIdempotent(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
@@ -206,8 +217,9 @@ export class KeyClient {
           this.#prefer(node);
           return tried.response;
         }
-        if (tried.next === "nobody") throw tried.error;
-        failures.push(tried);
+        const next = tried.isRateLimited === true && outlastsRateLimits ? "later" : tried.next;
+        if (next === "nobody") throw tried.error;
+        failures.push({ ...tried, next });
       }
       const isHopeless = !isStubborn && failures.every(({ next }) => next === "another");
       // There may have been no time for another round.
@@ -227,7 +239,8 @@ export class KeyClient {
     this.#hasDiscovered = true;
     this.onRetry?.(obstacle);
     const known = this.#nodes.length;
-    await this.learn();
+    // The waiting request may have less time than a retry of this one would take.
+    await this.learn({ outlastsRateLimits: false });
     if (this.#nodes.length === known) return false;
     this.#nodes.push(...this.#nodes.splice(0, known));
     return true;
@@ -326,7 +339,8 @@ async function attempt<T>(
     if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
       return { kind: "done", response: await read(response, node, performance.now() - begun) };
     }
-    return { kind: "failed", ...(await errorIn(response, name, isRepeatable)) };
+    const isRateLimited = response.statusCode === TOO_MANY_REQUESTS;
+    return { kind: "failed", isRateLimited, ...(await errorIn(response, name, isRepeatable)) };
   } catch (error) {
     if (error instanceof UsageError) throw error;
     const reason = `${name}: ${whyUnanswered(error)}`;

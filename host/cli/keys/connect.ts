@@ -10,3 +10,15 @@ export function keyClientOf(flags: AdminFlags): KeyClient {
     tell(`${sentence(message)} Trying again for up to ${flags.timeout} s`),
   );
 }
+
+/**
+ * The client of a command that keeps running. It knows all members, fails over in time, and outlasts a rate limit.
+ * @param ttl the time to live of the command's lease in seconds, if it is known
+ */
+export async function lastingClientOf(flags: AdminFlags, ttl?: number): Promise<KeyClient> {
+  const client = keyClientOf(flags);
+  client.outlastRateLimits();
+  await client.learn();
+  client.failOverInTime(ttl);
+  return client;
+}

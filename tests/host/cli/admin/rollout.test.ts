@@ -80,8 +80,8 @@ function rollout(): string[] {
   return ["rollout", directory];
 }
 
-test("rollout outlasts the restart of the member that it asks", async () => {
-  const node = await play([member("old", "old"), WAITING], 503, "hang up", [WAITING, WAITING], [DONE, DONE]);
+test("rollout outlasts the restart and the rate limit of the member that it asks", async () => {
+  const node = await play([member("old", "old"), WAITING], 503, "hang up", 429, [WAITING, WAITING], [DONE, DONE]);
   expect(await responseOf([...rollout(), ...node])).toBe(`bundle ${NEW} is active\n`);
   expect(JSON.parse(await responseOf([...rollout(), ...node, "--json"]))).toEqual({ bundle: NEW, active: true });
 });
