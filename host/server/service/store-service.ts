@@ -152,7 +152,7 @@ export class StoreService {
     this.access = new Access({ ...authentication, remoteAuthorizer, authStore: () => machine.space.authStore });
     const writePath = new WritePath({
       checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
-      checkSpace: (copiedBytes) => this.checkSpace() ?? checkCopies(machine.space, this.#quota, copiedBytes),
+      checkSpace: (copiedBytes) => this.#checkGrowth(copiedBytes),
       access: this.access,
       catchUp: (limits) => backend.read("linearizable", limits),
       now: () => runtime.now(),
@@ -441,7 +441,19 @@ export class StoreService {
 
   /** Why nothing can be added now; undefined if there is room. Deleting and compacting make room. */
   checkSpace(): StoreError | undefined {
-    return checkSpace(this.#machine.space, this.#quota);
+    const full = checkSpace(this.#machine.space, this.#quota);
+    if (full === undefined || this.isReady) return full;
+    // A store that is full halfway through a replay may have room at its end.
+    const { applied, committed } = this.#backend.progress();
+    return applied < committed ? undefined : full;
+  }
+
+  /** Why a write may not add to the store. A node that has not caught up may have missed deletions. */
+  #checkGrowth(copiedBytes: number): StoreError | undefined {
+    const { space } = this.#machine;
+    const full = checkSpace(space, this.#quota) ?? checkCopies(space, this.#quota, copiedBytes);
+    if (full === undefined || this.isReady) return full;
+    return new StoreError("ErrUnhealthy", `node ${this.#backend.member} has not caught up with a leader: ask another`);
   }
 
   /** A hash of all keys and their history from the last compaction up to `revision`; 0 or omitted for the latest. */

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { KeySpace } from "../../../../host/kv/key-space.js";
+import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../../host/kv/request.js";
 import type { Compare, RangeRequest, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import { defaultQuota, effectiveQuota } from "../../../../host/server/service/limits.js";
@@ -127,6 +128,25 @@ test("leases count against the quota", async () => {
     for (let at = 0; at < 100; at++) await store.leaseGrant({ ttl: 60 });
   };
   await expect(grantMany()).rejects.toMatchObject({ code: "ErrNoSpace" });
+});
+
+test("a full store refuses writes for good only once it has caught up, and raises no alarm during a replay", async () => {
+  const { backend, catchUp, findLeader, store } = startingStore(
+    { checkVersion: () => undefined },
+    { quotaBytes: 1000 },
+  );
+  const put = { key: ALL.key, value: new Uint8Array(2000) };
+  await backend.take(encodeRequest({ kind: "clusterVersion", version: CLUSTER_VERSION }, NOBODY));
+  await store.put(put);
+  const state = async () => [store.checkSpace()?.code, await store.put(put).catch(({ code }) => code)];
+  expect(await state()).toEqual(["ErrNoSpace", "ErrUnhealthy"]);
+  const { progress } = backend;
+  backend.progress = () => ({ ...progress(), committed: 500 });
+  findLeader();
+  expect(await state()).toEqual([undefined, "ErrUnhealthy"]);
+  await catchUp();
+  await vi.waitUntil(() => store.isReady);
+  expect(await state()).toEqual(["ErrNoSpace", "ErrNoSpace"]);
 });
 
 test("the quota follows from the memory, and one that does not fit is lowered", () => {

@@ -33,7 +33,7 @@ export function memoryStore(
       machine.proceed();
     }
   };
-  return new StoreService({
+  const store = new StoreService({
     ...options,
     machine,
     backend: {
@@ -50,4 +50,6 @@ export function memoryStore(
       isVersionPending: () => false,
     },
   });
+  store.leaderChanged();
+  return store;
 }

@@ -7,7 +7,7 @@ import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 
-export function startingStore(options: Partial<StoreBackend> = {}) {
+export function startingStore(options: Partial<StoreBackend> = {}, quota: { quotaBytes?: number } = {}) {
   const machine = new KvMachine();
   let index = 0;
   let leader = 0;
@@ -33,7 +33,7 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
     isVersionPending: () => false,
     ...options,
   };
-  const store = new StoreService({ machine, backend });
+  const store = new StoreService({ machine, backend, ...quota });
   onTestFinished(() => store.close());
   return {
     /** May be changed. */
