@@ -411,6 +411,7 @@ export class Server {
         listen: this.#config.http.host,
         allowed: allowedHosts.length === 0 && this.#persistence.isLegacy ? ["*"] : allowedHosts,
         isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
+        mayMissUsers: () => this.#persistence.usersMemory.hasUsers && !store.isReady,
         memberHosts: () =>
           [this.#config.hostName, ...node.members().map(({ address }) => httpAddressIn(address)?.host)].flatMap(
             (host) => host ?? [],

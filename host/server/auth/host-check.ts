@@ -4,7 +4,7 @@
  */
 
 import { isIP } from "node:net";
-import { HttpError } from "../../http/http-error.js";
+import { HttpError, unavailable } from "../../http/http-error.js";
 import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 
 /** The paths exempt from the host check. They reveal no data, and a joining node does not know its own name yet. */
@@ -19,6 +19,8 @@ export interface HostCheckOptions {
   readonly allowed?: readonly string[] | undefined;
   /** Whether callers have to prove who they are. */
   readonly isProtected: () => boolean;
+  /** Whether this node may have users that it has not loaded yet. That admits nobody, but makes a refusal temporary. */
+  readonly mayMissUsers?: () => boolean;
   /** The hosts of the members' addresses. */
   readonly memberHosts: () => readonly string[];
 }
@@ -39,6 +41,8 @@ export function expectKnownHost(options: HostCheckOptions, request: CheckedReque
   if (options.isProtected() || OPEN_PATHS.includes(request.target.path)) return;
   const name = foreignHostOf(options, request.header("host"));
   if (name === undefined) return;
+  if (options.mayMissUsers?.() === true)
+    throw unavailable("not ready", "this node has not loaded its users: ask another, or start it with --allowed-hosts");
   const reason = `this node has no users, and does not answer to the name ${JSON.stringify(name)}`;
   throw new HttpError(403, "no permission", `${reason}: use its address, or start it with --allowed-hosts`, true);
 }

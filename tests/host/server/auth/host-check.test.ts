@@ -4,9 +4,11 @@ import { rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { StoppedNode } from "../../../../host/index.js";
+import { USERS_NAME } from "../../../../host/member/directory/node-record.js";
 import { expectKnownHost, type HostCheckOptions } from "../../../../host/server/auth/host-check.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { freeNodePorts, Nodes } from "../service/nodes.js";
 
 function isAllowed(host: string, changes: Partial<HostCheckOptions> = {}, path = "/v1/kv/a"): boolean {
   const options = { listen: "127.0.0.1", isProtected: () => false, memberHosts: () => ["n1.example.org"], ...changes };
@@ -51,6 +53,19 @@ test("a server refuses reads under a foreign name, and answers under an allowed 
     });
   expect([await status("a.store.example"), await status("otherstore.example")]).toEqual([200, 403]);
   await expect(startServer({ allowedHosts: ["http://a.example"] })).rejects.toThrow("is no host name");
+});
+
+test("a restarted server that has not loaded its users refuses a foreign name only for now", async () => {
+  const nodes = new Nodes(await freeNodePorts(2));
+  const statusAtStart = async () => {
+    const node = await nodes.start(1);
+    const { status } = await node.handle({ method: "GET", url: "/v1/kv/a", headers: { host: "kv.example" } });
+    await nodes.stopAll();
+    return status;
+  };
+  expect(await statusAtStart()).toBe(403);
+  writeFileSync(`${nodes.directory}/1/${USERS_NAME}`, "");
+  expect(await statusAtStart()).toBe(503);
 });
 
 test.each(["upgraded", "recovered"])(
