@@ -1,6 +1,6 @@
 /**
  * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the
- * directory with the most data, recovers it, and starts it as a cluster, under a new name or the old one. The tool runs on that
+ * directory with the newest log, recovers it, and starts it as a cluster, under a new name or the old one. The tool runs on that
  * node's simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the
  * operator starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the
  * new one must ignore them.
