@@ -123,14 +123,14 @@ it.each(["Bun 1.3", "Bun"] as const)("%s: a script fails at its first error, and
   ]);
 });
 
-it("a new database with a passphrase takes a snapshot, and installs it", async () => {
+it("a new database with a passphrase takes a snapshot, installs it, and explains one with another key", async () => {
   const driver = "better-sqlite3-multiple-ciphers";
   const source = `${IMPORTS}
     import { rmSync } from "node:fs";
     import Database from "${driver}";
     function open(file) {
       const db = new Database(file);
-      db.pragma("key = 'passphrase'");
+      db.pragma("key = '" + (process.argv[2] ?? "passphrase") + "'");
       return db;
     }
     const machine = defineDurableMachine({ name: "secrets", ...sqliteStore(open), migrations: ["CREATE TABLE t (a)"],
@@ -144,4 +144,7 @@ it("a new database with a passphrase takes a snapshot, and installs it", async (
     }`;
   const project = new Project(makeProject({ [driver]: join(NEWEST_DIRECTORY, "node_modules", driver) }));
   expect(await run(project.write({ "main.mjs": source }).directory, NODE, ["main.mjs"])).toBe("1\n2");
+  await expect(run(project.directory, NODE, ["main.mjs", "another"])).rejects.toThrow(
+    /the snapshot does not open as a database .* with the same key/,
+  );
 });

@@ -17,7 +17,7 @@ import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
-import { isMalformed } from "../store-errors.js";
+import { isMalformed, sqliteFailureOf } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
 import { isFatal } from "./failures.js";
@@ -131,7 +131,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
         else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
         await installNew(path);
       });
-      return openFile(path, environment, false);
+      return openFile(path, environment, false).catch(blameSnapshot);
     },
 
     async close(db) {
@@ -170,4 +170,11 @@ async function expectDatabase(path: string): Promise<void> {
   if ((await isWholeDatabase(`${path}.new`)) || !(await isWholeDatabase(path))) return;
   const hint = "Check that all members run the same machine, and that no machine in memory has used this directory";
   throw new Error(`the snapshot is not a whole database, so ${FILE} is unchanged. ${hint}`);
+}
+
+/** Explains why a snapshot does not open that {@link expectDatabase} could not check. */
+function blameSnapshot(cause: unknown): never {
+  if (sqliteFailureOf(cause) !== "NOTADB") throw cause;
+  const hint = "Check that all members run the same machine, and encrypt the database with the same key";
+  throw new Error(`the snapshot does not open as a database (${reasonOf(cause)}). ${hint}`, { cause });
 }
