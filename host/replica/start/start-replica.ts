@@ -72,7 +72,9 @@ async function openData(
       return data;
     } catch (error) {
       data?.release?.();
-      signal?.throwIfAborted();
+      // The signal ends only a wait, and hides no other error.
+      if (error instanceof DirectoryInUseError || (error instanceof StorageError && error.cause === signal?.reason))
+        signal?.throwIfAborted();
       if (!(error instanceof DirectoryInUseError)) throw error;
       if (PROCESS_RUNTIME.now() >= deadline)
         throw new StorageError(`${error.message} ${lockHint(error, options)}`, error.file);

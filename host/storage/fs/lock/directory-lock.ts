@@ -78,7 +78,9 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
     await new Promise((resolve) => setTimeout(resolve, step.value));
     // Only a wait is cancelled. After a step of 0 ms, the lock's file may exist.
     if (step.value > 0 && waiting.signal?.aborted === true)
-      throw new StorageError(`the wait for the directory ${directory} was cancelled`);
+      throw new StorageError(`the wait for the directory ${directory} was cancelled`, undefined, undefined, {
+        cause: waiting.signal.reason,
+      });
   }
 }
 

@@ -37,9 +37,11 @@ it("the wait for another container has a notice, and ends on the signal", async 
   expect(onNotice.mock.calls).toEqual([[{ kind: "lock-waits", message: expect.stringContaining("(old-container)") }]]);
 });
 
-it("the signal ends no start that waits for nothing", async () => {
-  const replica = await startReplica(journal, { data: temporaryDirectory(), signal: AbortSignal.abort() });
+it("the signal ends no start that waits for nothing, and hides no error", async () => {
+  const options = { data: temporaryDirectory(), signal: AbortSignal.abort() };
+  const replica = await startReplica(journal, options);
   expect(await replica.commands.add("a").finally(() => replica.stop())).toBe(1);
+  await expect(startReplica(journal, { ...options, id: 2 })).rejects.toThrow(/(member|node) 1/);
 });
 
 it("the error tells a reloaded module from another process", async () => {
