@@ -307,7 +307,8 @@ function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | un
     return retry("shutting down", "this node is not running: ask another", !error.definite && effect !== "none");
   }
   if (error.definite) return retry(errorName(error), error.message);
-  if (effect === "none") return retry("no leader", "the leader could not reach a quorum in time");
+  if (effect === "none")
+    return retry("no leader", "the leader could not reach a quorum in time, or is still applying its log");
   return retry("no leader", error.message, true);
 }
 
