@@ -22,6 +22,7 @@ The command asks this node for the members, and each member for its status. Exit
 a majority of the voters agrees on the leader, which can be reached.`;
 
 const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a node whose state is right';
+const SOUND_HINT = 'a standing describes the health of a node, and "sound" is the best';
 const SILENT = "it does not answer";
 const BLOCKED_HINT = "a handler or other code may be blocking it: look at its standard error, which may name the cause";
 
@@ -179,7 +180,11 @@ function failureText(asked: readonly Asked[]): string[] {
 function standingText(asked: readonly Asked[]): string[] {
   if (asked.every(({ status }) => status?.program?.standing === undefined)) return [];
   const standings = asked.map(({ id, status }) => `node ${id} ${status?.program?.standing ?? "unknown"}`);
-  return [`standings: ${standings.join(", ")}`];
+  // In any other case, the lines around it give the reasons.
+  const isAllSound = asked.every(
+    ({ status }) => status?.program?.standing === "sound" && !status.program.seesDifference,
+  );
+  return [`standings: ${standings.join(", ")}`, ...(isAllSound ? [SOUND_HINT] : [])];
 }
 
 /** The line that says whether `previous` can be removed from the replicas' program. */

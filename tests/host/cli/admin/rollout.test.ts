@@ -129,6 +129,11 @@ test("a silent member may be migrating, or blocked by a handler", async () => {
   expect(await responseOf(["status", ...node])).toMatch(/node 3 does not answer.*its standard error/);
 });
 
+test("status says what a standing is if no reason follows", async () => {
+  const shown = await responseOf(["status", ...(await play([DONE]))]);
+  expect(shown).toContain("\nstandings: node 1 sound\na standing describes the health of a node");
+});
+
 test("status explains a difference before the standings, speaks of nodes, and has no empty column", async () => {
   const differing = { ...DONE, seesDifference: true };
   const shown = await responseOf(["status", ...(await play([differing, { ...differing, fault: "member 2 lags" }]))]);
