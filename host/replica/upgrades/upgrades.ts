@@ -165,7 +165,8 @@ export class Upgrades implements LeaderDuties {
     const members = this.#awaited(wanted).filter((member) => !hasBundle(member));
     const isRefused = [...statuses.values()].some((status) => status?.bundleState === "refused");
     if (members.length === 0 || isRefused) return "";
-    const hint = "each member must be up with the new program, or be removed. If you are rolling it back, continue";
+    const hint =
+      "this is normal until a deployment or rollback has reached every member. Remove any that is gone for good";
     return `${subject} for ${nameMembers(members)}: ${hint}`;
   }
 
