@@ -112,8 +112,10 @@ describe("a leader", () => {
     expect(n.timers & TimerAction.ARM_HEARTBEAT).toBe(TimerAction.ARM_HEARTBEAT);
     expect(n.timers & TimerAction.CANCEL_HEARTBEAT).toBe(0);
     // The followers were heard from long ago.
-    n.now += 100;
-    heartbeatTimeout(n);
+    for (let i = 0; i < 10; i++) {
+      n.now += 10;
+      heartbeatTimeout(n);
+    }
     expect(n.role).toBe(Role.LEADER);
     n.now += 1;
     heartbeatTimeout(n);
