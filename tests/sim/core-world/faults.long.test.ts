@@ -99,7 +99,7 @@ describe("a fault alone", () => {
   const calm: SimulationOptions = { seed: 5, steps: 12_000, membership: "voters", capacity: TINY_CAPACITY };
   const alone = (fault: Fault, seed = calm.seed) => runSimulation({ ...calm, seed, faults: [fault], liveness: true });
 
-  it.each(["halves", "alone", "oneway", "version", "kinds", "pause", "slow", "jump", "drift", "swizzle"] as const)(
+  it.each(["halves", "alone", "oneway", "version", "kinds", "pause", "slow", "swizzle"] as const)(
     "%s costs leaders their leadership",
     (fault) => {
       // Not in every run: a leader may be spared.
@@ -112,7 +112,7 @@ describe("a fault alone", () => {
     },
   );
 
-  it.each(["bridge", "ring"] as const)(
+  it.each(["bridge", "ring", "jump", "drift"] as const)(
     "%s costs none: a leader hears a majority, and sticky voters no one else",
     (fault) => {
       const { actions, commits, elections } = alone(fault);
