@@ -32,8 +32,13 @@ export class HeldLease {
 
   /** @param ttl in seconds */
   static async grant(client: KeyClient, ttl: number): Promise<HeldLease> {
-    const askedAt = performance.now();
+    let askedAt = performance.now();
     const lease = await grantLease(client, ttl);
+    // The retries of the grant count against the lease, and may leave no time for its first renewal.
+    if (performance.now() - askedAt > (lease.ttl * 1000 * PART) / 2) {
+      askedAt = performance.now();
+      await renewLease(client, lease.id);
+    }
     return new HeldLease(client, lease.id, lease.ttl * 1000, askedAt);
   }
 

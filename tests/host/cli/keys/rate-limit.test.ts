@@ -11,7 +11,7 @@ import { complaintOf, responseOf } from "../complaint.js";
 const BUSY = JSON.stringify({ error: "busy", message: "try again in a moment", definite: true });
 
 /** A server, and the flags that reach it directly and through the limit. */
-async function limitedServer() {
+async function limitedServer(isRefused = (count: number) => count % 2 === 0) {
   const server = await startServer({});
   onTestFinished(() => server.stop());
   let count = 0;
@@ -19,7 +19,7 @@ async function limitedServer() {
     const { headers, method, url = "" } = request;
     // With the list of members, a command would find its way round the limit.
     if (url.startsWith("/v1/members")) return void response.writeHead(403).end(BUSY);
-    if (count++ % 2 === 0) return void response.writeHead(429).end(BUSY);
+    if (isRefused(count++)) return void response.writeHead(429).end(BUSY);
     const passed = forward(server.url + url, { headers, method, agent: false }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers)),
     );
@@ -41,6 +41,13 @@ function readOnce(): () => string {
 test("lock runs its job", async () => {
   const { limited } = await limitedServer();
   await responseOf(["lock", ...limited, "--ttl", "600", "report", "--", process.execPath, "--eval", ""]);
+});
+
+test("lock does not count its wait for a lease against that lease", async () => {
+  // The pauses after nine refusals take more than a third of the time to live.
+  const { limited } = await limitedServer((count) => count < 9);
+  const job = [process.execPath, "--eval", "setTimeout(() => {}, 2500)"];
+  await responseOf(["lock", ...limited, "--ttl", "6", "report", "--", ...job]);
 });
 
 test("watch shows a change", async () => {
