@@ -34,6 +34,8 @@ const APART = [
   "tests/sim/simulate/hangs.test.ts",
   // It imports the library anew, which vitest can do only with the sources.
   "tests/host/replica/start/fake-timers.test.ts",
+  // It replaces an export, which vitest can do only with the sources.
+  "tests/host/cli/keys/rate-limit.test.ts",
   // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
   "tests/host/transport/tls-memory.long.test.ts",
   "tests/host/kv/memory.long.test.ts",
