@@ -3,7 +3,7 @@
  * the log, the table says what each group may have acknowledged. It is also the second copy of terms and votes.
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { isIoError, PAGE_BYTES, readStored } from "../../storage/fs/bad-sectors.js";
 import { withDescriptor } from "../../storage/fs/descriptors.js";
 import type { DirectoryLock, FileSystem, WalFile } from "../../storage/fs/file-system.js";
@@ -169,11 +169,10 @@ export class HeadTable {
 
   /** Recovers from an I/O error, or a missing file, by writing new files. Any other error is rethrown. */
   async #survive(name: string, error: unknown): Promise<void> {
-    if (!isIoError(error) && this.#options.fs.list(this.#options.directory).includes(name)) throw error;
+    const { cause } = error as Error;
+    if (!isIoError(error) && codeOf(cause) !== "ENOENT") throw error;
     await this.#replace();
-    this.#options.onRepaired(
-      `${this.#options.directory}/${name} takes no writes (${reasonOf((error as Error).cause)})`,
-    );
+    this.#options.onRepaired(`${this.#options.directory}/${name} takes no writes (${reasonOf(cause)})`);
   }
 
   async #replace(): Promise<void> {

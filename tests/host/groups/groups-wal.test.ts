@@ -38,6 +38,21 @@ function make(disk: FaultyDisk, options: { segmentBytes?: number; garbageBytes?:
   return new GroupWal({ directory: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask, ...options });
 }
 
+test("a full disk is reported as such, even if no file descriptor is free", async () => {
+  const disk = new FaultyDisk();
+  const wal = make(disk);
+  await wal.open();
+  const [storage, reports] = [wal.storage(1), new Reports()];
+  await storage.open(reports);
+  // The segment takes its write, and the journal of heads does not.
+  const errors = [undefined, "ENOSPC"];
+  disk.fault = (call) => (call === "write" ? errors.shift() : call === "list" ? "EMFILE" : undefined);
+  storage.writeHardState({ term: 1, vote: 1 });
+  storage.sync();
+  await reports.settled(storage);
+  expect(reports.failures).toMatchObject([{ message: expect.stringContaining("heads"), cause: { code: "ENOSPC" } }]);
+});
+
 /** One group through the lives of its host. */
 class Group {
   storage: Storage | undefined;
