@@ -64,6 +64,8 @@ export class Inode {
   /** Writes in progress. */
   readonly #started = new Set<Write>();
   #serial = 0;
+  /** The serial number of the last change before the latest bit rot. */
+  #spoiledAfter = 0;
 
   /** The serial number of the newest change to the file. */
   get serial(): number {
@@ -206,6 +208,7 @@ export class Inode {
   }
 
   #spoil({ at, bytes, isUnreadable }: Rot): void {
+    this.#spoiledAfter = this.#serial;
     if (isUnreadable === true) this.#badSectors.push(at);
     this.durable.write(at, bytes);
     if (at + bytes.length <= this.cached.length) this.cached.write(at, bytes);
@@ -219,18 +222,18 @@ export class Inode {
 
   #keep(change: Change): void {
     if ("size" in change) this.durable.resize(change.size);
-    else if (change.stray !== undefined) change.stray.inode.durable.write(change.stray.at, change.bytes);
-    else this.durable.write(change.at, change.bytes);
+    else if (change.stray === undefined) this.durable.write(change.at, change.bytes);
+    else {
+      change.stray.inode.durable.write(change.stray.at, change.bytes);
+      // Another write may have cleared the marks since this one began.
+      for (const inode of [this, change.stray.inode]) Object.assign(inode, { damaged: true, endDamaged: true });
+    }
   }
 
   /** Updates the marks of damage after a synced write, which may have replaced the damaged bytes. */
   #heal(change: Change): void {
-    if ("size" in change) return;
-    if (change.stray !== undefined) {
-      // An earlier write of the same sync may have cleared them.
-      for (const inode of [this, change.stray.inode]) Object.assign(inode, { damaged: true, endDamaged: true });
-      return;
-    }
+    // Rot that came after the write stays in the cache, where processes read it.
+    if ("size" in change || change.stray !== undefined || change.serial <= this.#spoiledAfter) return;
     this.rots = this.rots.filter(({ at, before }) => before.some((byte, i) => this.durable.bytes[at + i] !== byte));
     if (change.bytes.length < this.durable.length) return;
     this.damaged = false;

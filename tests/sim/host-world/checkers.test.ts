@@ -12,7 +12,7 @@ import { snapshotIndex } from "../../../host/storage/fs/snapshot-names.js";
 import { MemorySnapshotStore } from "../../../host/storage/snapshot/memory.js";
 import { encodeEntries, encodeVoteRequest } from "../../../sim/base/messages.js";
 import { CheckedSnapshots, SnapshotRecord } from "../../../sim/host-world/disk/checked-snapshots.js";
-import { Inode } from "../../../sim/host-world/disk/inode.js";
+import { Inode, type Write } from "../../../sim/host-world/disk/inode.js";
 import { LogRecord } from "../../../sim/host-world/disk/log-record.js";
 import { Volume } from "../../../sim/host-world/disk/volume.js";
 import { Votes } from "../../../sim/host-world/disk/votes.js";
@@ -135,6 +135,24 @@ describe("disks", () => {
     volume.settle();
     expect(volume.rot()).toBe(true);
     expect(volume.damaged()).toEqual(["/node/wal-1.log"]);
+  });
+
+  it("remember damage that came after a write, although the write is synced later", () => {
+    const write = (inode: Inode, stray?: Write["stray"]) =>
+      inode.finish(inode.start({ at: 0, bytes: new Uint8Array(512).fill(7), stray }), 512);
+    const [inode, other] = [new Inode(), new Inode()];
+    write(inode);
+    inode.sync(inode.serial);
+    write(inode);
+    inode.rot({ at: 3, before: Uint8Array.of(7), bytes: Uint8Array.of(6) });
+    inode.sync(inode.serial);
+    expect([inode.cached.bytes[3], inode.damaged]).toEqual([6, true]);
+    write(other, { inode, at: 100 });
+    write(inode);
+    inode.sync(inode.serial);
+    expect(inode.damaged).toBe(false);
+    other.powerLoss({ faults: new Faults(new Map(), new Rng(1), queue), random: new Rng(1), site: { node: 1 } });
+    expect([inode.durable.length, inode.damaged]).toEqual([612, true]);
   });
 
   it("tear what is longer than a sector, and lose or keep the rest", () => {
