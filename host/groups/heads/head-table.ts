@@ -19,6 +19,8 @@ export interface HeadTableOptions {
   readonly directory: string;
   readonly lock: DirectoryLock;
   readonly slackBytes: number;
+  /** Called between the syncs that replace the files. */
+  readonly onProgress: () => void;
   /** Called when a file could not be written, and was replaced. */
   readonly onRepaired: (damage: string) => void;
 }
@@ -195,6 +197,7 @@ export class HeadTable {
       this.#write(`${HEADS_NAME}.new`, "create", this.#copyOf(0, this.#copied, RowKind.commit), 0),
     ]);
     for (const result of results) if (result.status === "rejected") throw result.reason;
+    this.#options.onProgress();
     for (const name of [JOURNAL_NAME, HEADS_NAME]) fs.rename(`${directory}/${name}.new`, `${directory}/${name}`);
     await fs.syncFolder(directory);
     if ((await withDescriptor(fs, () => fs.list(directory))).includes(OBSOLETE_NAME))

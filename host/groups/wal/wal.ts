@@ -310,11 +310,10 @@ export class GroupWal implements GroupOwner {
     const fs = this.fileSystem;
     const wal = this.#wal;
     const directory = this.#options.directory;
+    const onProgress = () => this.#progressed();
     const events: StorageEvents = {
       durable: (sequence) => this.#durable(sequence),
-      progressed: () => {
-        for (const storage of this.#waiting) storage.progressed();
-      },
+      progressed: onProgress,
       failed: (error) => this.#failed(error),
       damaged: (error) => this.#repair(withoutHint(error), () => this.#replaceSegments()),
     };
@@ -335,7 +334,7 @@ export class GroupWal implements GroupOwner {
     });
     const slackBytes = Math.ceil(this.#options.segmentBytes / SLACK_PER_SEGMENT);
     const onRepaired = (found: string) => this.#reportRepair(found);
-    const table = new HeadTable({ fs, directory, lock, slackBytes, onRepaired }, log.takeChanges());
+    const table = new HeadTable({ fs, directory, lock, slackBytes, onProgress, onRepaired }, log.takeChanges());
     const tombstones = new Tombstones(fs, directory);
     this.#parts = { log, lock, table, tombstones, onNotice };
     if (torn !== undefined) log.restoreVotes(torn);
@@ -427,12 +426,18 @@ export class GroupWal implements GroupOwner {
     for (const watcher of this.#watchers) if (watcher()) this.#watchers.delete(watcher);
   }
 
+  #progressed(): void {
+    for (const storage of this.#waiting) storage.progressed();
+  }
+
   #durable(sequence: number): void {
     if (this.#failure !== undefined) return;
     this.#parts?.table.markDurable();
     for (const storage of [...this.#waiting]) {
       if (this.#failure === undefined && storage.acknowledge(sequence)) this.#waiting.delete(storage);
     }
+    // A batch of other groups is progress too.
+    this.#progressed();
     this.#notifyWatchers();
     if (!this.#isUsable) return;
     this.#clean();
