@@ -6,6 +6,7 @@ import type { HostRunResult } from "./run.js";
 /** Rare paths that every campaign of a few minutes must reach. If one no longer does, something is no longer tested. */
 export const HOST_PROBES: readonly string[] = [
   "bare majorities that served",
+  "failovers of slow clusters",
   "torn tails cut off",
   "power failed over long writes",
   "nodes stopped by an error of the disk",

@@ -96,6 +96,14 @@ const settingsSchema = v.object({
     }),
   ),
   line: v.exactOptional(v.object({ bytesPerMs: positive, roundTrip: whole, queueBytes: positive })),
+  slowness: v.exactOptional(
+    v.object({
+      syncs: v.exactOptional(v.array(positive)),
+      isUneven: v.exactOptional(v.boolean()),
+      period: v.exactOptional(positive),
+      pause: v.exactOptional(positive),
+    }),
+  ),
   transfers: v.exactOptional(v.object({ isDurable: v.boolean(), commandBytes: byteCount, stateBytes: byteCount })),
   groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),
   thinking: positive,

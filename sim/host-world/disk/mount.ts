@@ -141,8 +141,9 @@ export class Mount implements FileSystem {
 
   /** Like `call`, for a call that takes time; never returns to a process that is gone. */
   async later(name: string, max: number): Promise<void> {
+    const { beforeSync, site, options } = this.volume;
+    if (beforeSync !== undefined && name.startsWith("sync")) await beforeSync();
     if (!this.process.alive) await never();
-    const { site, options } = this.volume;
     const { faults, random } = options;
     let time = 1 + random.below(max);
     if (faults.draws("slow", random, site)) {

@@ -54,6 +54,8 @@ export class Volume {
   descriptors = Number.POSITIVE_INFINITY;
   /** Whether the files have `writeNow`, as real ones do. Without it, a kill loses a replica's latest outcomes. */
   writesAtOnce = false;
+  /** On a slow disk, the wait with which each sync begins. */
+  beforeSync: (() => Promise<void>) | undefined;
   /** The number of open files. */
   openFiles = 0;
   /** The number of calls of the disk so far, by all processes. */

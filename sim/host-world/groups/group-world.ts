@@ -11,6 +11,7 @@ import { checkBareMajority, writeThroughLeader } from "../kernel/bare-majority.j
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Script } from "../kernel/script.js";
+import { checkSlowCluster } from "../kernel/slowness.js";
 import { World, type WorldTotals } from "../kernel/world.js";
 import type { GroupSettings } from "./context.js";
 import { GroupRecord } from "./group-record.js";
@@ -61,6 +62,8 @@ export class GroupWorld extends World implements OperatedWorld {
 
   async finish(): Promise<number | undefined> {
     this.#clearSuspicion();
+    const write = ({ group }: GroupRecord) => this.leaderOf(group)?.propose(Uint8Array.of(0)) ?? Promise.reject();
+    if (!(await checkSlowCluster(this, () => Promise.all(this.records.map(write))))) return undefined;
     const isWell = await checkBareMajority(this, {
       members: this.hosts,
       isUnfit: ({ mayBeDamaged }) => mayBeDamaged,

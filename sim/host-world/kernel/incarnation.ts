@@ -40,6 +40,8 @@ export class Incarnation implements Process, Runtime {
   alive = true;
   /** The virtual time until which the process is suspended, in microseconds. */
   pausedUntil = 0;
+  /** Whether it then fires its overdue timers before it reads its messages, as Node does. */
+  readsLast = false;
   readonly timers: Timers;
   readonly #options: IncarnationOptions;
   /** The virtual time at which the process began, in microseconds. */
@@ -66,7 +68,7 @@ export class Incarnation implements Process, Runtime {
   enter(label: EventLabel, task: () => void): void {
     if (!this.alive) return;
     if (this.#options.queue.now < this.pausedUntil) {
-      this.at(this.pausedUntil, label, task);
+      this.at(this.pausedUntil + Number(this.readsLast && label === EventLabel.MESSAGE), label, task);
       return;
     }
     this.#options.onEvent(this);

@@ -53,6 +53,12 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
     if (this.incarnation !== undefined) this.incarnation.pausedUntil = until;
   }
 
+  /** Like {@link pause}, but the process then fires its timers before it reads its messages. */
+  stall(until: number): void {
+    this.pause(until);
+    if (this.incarnation !== undefined) this.incarnation.readsLast = true;
+  }
+
   /** Stops this machine's faults: cancels a planned end of the process, and frees disk space and descriptors. */
   spare(): void {
     this.incarnation?.endAfter(Number.POSITIVE_INFINITY);

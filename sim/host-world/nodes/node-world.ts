@@ -13,6 +13,7 @@ import { EventKind, EventKindName } from "../../../host/core/abi.js";
 import { type CoreModule, shippedCore } from "../../../host/core/module.js";
 import { checkBareMajority, writeThroughLeader } from "../kernel/bare-majority.js";
 import type { Script } from "../kernel/script.js";
+import { checkSlowCluster } from "../kernel/slowness.js";
 import { World, type WorldTotals } from "../kernel/world.js";
 import type { AppliedLog } from "./applied-log.js";
 import type { Application, ApplicationFactory, NodeContext, Running } from "./context.js";
@@ -71,6 +72,8 @@ export class NodeWorld extends World implements NodeContext {
     const nodeOf = (id: number) => hosts[id - 1]?.up?.node;
     const propose = async (id: number) =>
       (await this.within(PATIENCE_MS, () => application.proposeAt(hosts[id - 1]))).kind === "ok";
+    if (!(await checkSlowCluster(this, () => application.proposeAt(hosts[(this.leaderId() ?? 0) - 1]))))
+      return undefined;
     const isWell = await checkBareMajority(this, {
       members: hosts.filter(({ id }) => this.members.includes(id)),
       isUnfit: ({ state, volume }) => state === "lost" || volume.isDamaged,

@@ -3,6 +3,7 @@
 import type { CoreInstance } from "../../../host/core/instance.js";
 import type { Capacity } from "../../../host/core/plan.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
+import type { Slowness } from "../kernel/slowness.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 const PERMILLE = 1000;
@@ -23,6 +24,8 @@ export interface NodeSettings extends WorldSettings {
   readonly snapshotEntries: number;
   readonly capacity: Capacity;
   readonly sabotage: NodeSabotage;
+  /** Makes the whole cluster slow before it recovers. See kernel/slowness.ts. */
+  readonly slowness?: Slowness | undefined;
 }
 
 /** The most that a clock runs fast or slow, as a fraction, so that two drift apart by no more than leases allow. */
