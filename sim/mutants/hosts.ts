@@ -13,6 +13,7 @@ import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { SKIP_VARIABLE_MUTANTS } from "./hosts/skip-variable.js";
 import { SKIP_MUTANTS } from "./hosts/skips.js";
+import { SLOWNESS_MUTANTS } from "./hosts/slowness.js";
 import { SQLITE_MUTANTS } from "./hosts/sqlite.js";
 import { STANDING_MUTANTS } from "./hosts/standings.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
@@ -33,6 +34,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...REPLICA_MUTANTS,
   ...COPY_MUTANTS,
   ...LINK_MUTANTS,
+  ...SLOWNESS_MUTANTS,
   ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,

@@ -1,12 +1,24 @@
 /** The timers and the transport that many groups share. */
 
 import * as fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { GroupTimers } from "../../../host/groups/timers.js";
 import { GroupTransport } from "../../../host/groups/transport.js";
 import { abi, ManualTimers, type Timers, type Transport, type TransportEvents } from "../../../host/index.js";
 
 describe("the timers of many nodes", () => {
+  test("say how late they fire", () => {
+    const clock = new ManualTimers();
+    const shared = new GroupTimers(clock, { tick: 10 });
+    const [timers, fired] = [shared.node(), vi.fn()];
+    shared.start();
+    timers.start(fired);
+    timers.arm(1, 95, 0);
+    vi.spyOn(clock, "now").mockReturnValue(700);
+    clock.advance(100);
+    expect(fired.mock.calls).toEqual([[1, 600]]);
+  });
+
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ do: fc.constant("arm"), node: fc.nat(4), kind: fc.nat(1), ms: fc.nat(50) }) },
     fc.record({ do: fc.constant("cancel"), node: fc.nat(4), kind: fc.nat(1), ms: fc.constant(0) }),

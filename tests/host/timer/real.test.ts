@@ -49,6 +49,15 @@ describe("RealTimers", () => {
     expect(fired).toEqual([ELECTION]);
   });
 
+  it("says how late it fires", () => {
+    const [timers, fired] = [new RealTimers(), vi.fn()];
+    timers.start(fired);
+    timers.arm(ELECTION, 100, 0);
+    vi.spyOn(performance, "now").mockReturnValue(timers.now() + 700);
+    vi.advanceTimersByTime(100);
+    expect(fired.mock.calls).toEqual([[ELECTION, 600]]);
+  });
+
   it("draws the jitter from 0 to its bound, both included", () => {
     for (const [draw, due] of [
       [0, 100],
