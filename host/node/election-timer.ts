@@ -9,8 +9,10 @@ import { Header, MessageFlag, MessageKind, Role, TimerKind } from "../core/abi.j
 import type { CoreNode } from "../core/node.js";
 import type { Timers } from "../traits/timer.js";
 
-/** The most election timeouts for which a node waits for the disk of another. */
-const MAX_PATIENCE = 3;
+/** The most election timeouts that one slow vote adds to the wait for the disk of another. */
+const PATIENCE_STEP = 3;
+/** The most in all. A vote in a busy log of groups may wait for two batches of five syncs. */
+const MAX_PATIENCE = 9;
 
 /** A write of a term or vote. */
 interface HardStateWrite {
@@ -30,7 +32,7 @@ export class ElectionTimer {
   #durableAt = Number.NEGATIVE_INFINITY;
   /** The time that another member's disk is expected to need, in ms. It only grows until a leader is known. */
   #patience = 0;
-  /** Whether a candidacy has timed out since a leader was last known. */
+  /** Whether a candidacy has timed out since a leader was last known, and no vote for it has come yet. */
   #hasGivenUp = false;
   /** The core's `lastHeard` when a late timer was put off, until the core gets the timer. */
   #postponedAfter: number | undefined;
@@ -75,13 +77,15 @@ export class ElectionTimer {
     this.#durableAt = this.#timers.now();
     this.#core.durableUpTo(0, pending.term);
     // Until a voter's disk is known to be slower, it is taken to be like this one.
-    if (this.#core.leader === 0) this.#expect(this.#durableAt - pending.since);
+    if (this.#core.leader === 0) this.#expect(this.#durableAt - pending.since, PATIENCE_STEP);
   }
 
   /** Notes a message that came too late for the core. A vote after the timeout shows that the voter is slower. */
   missed(message: Uint8Array): void {
     const isVote = message[Header.kind] === MessageKind.VOTE_REPLY && message[Header.flags] === MessageFlag.GRANTED;
-    if (isVote && this.#hasGivenUp) this.#expect(Number.POSITIVE_INFINITY);
+    if (!isVote || !this.#hasGivenUp) return;
+    this.#hasGivenUp = false;
+    this.#expect(this.#patience + PATIENCE_STEP * this.#core.plan.electionTimeout, MAX_PATIENCE);
   }
 
   /** Notes that a leader is known. */
@@ -95,7 +99,7 @@ export class ElectionTimer {
     this.#pending = undefined;
   }
 
-  #expect(ms: number): void {
-    this.#patience = Math.max(this.#patience, Math.min(ms, MAX_PATIENCE * this.#core.plan.electionTimeout));
+  #expect(ms: number, maxTimeouts: number): void {
+    this.#patience = Math.max(this.#patience, Math.min(ms, maxTimeouts * this.#core.plan.electionTimeout));
   }
 }
