@@ -14,6 +14,9 @@ const PATIENCE_STEP = 3;
 /** The most in all. A vote in a busy log of groups may wait for two batches of five syncs. */
 const MAX_PATIENCE = 9;
 
+/** The lateness that shows a stall, in heartbeats. It is small, because a timer may be due just before a stall ends. */
+const STALL = 1 / 8;
+
 /** A write of a term or vote. */
 interface HardStateWrite {
   readonly term: number;
@@ -56,7 +59,7 @@ export class ElectionTimer {
       return true;
     }
     // Only once in each silence, so that a starved node does campaign.
-    const isStalled = late >= plan.heartbeat && this.#postponedAfter !== lastHeard;
+    const isStalled = late >= plan.heartbeat * STALL && this.#postponedAfter !== lastHeard;
     this.#postponedAfter = isStalled ? lastHeard : undefined;
     const delay = Math.min(Math.ceil(late), plan.electionTimeout);
     if (isStalled) this.#timers.arm(TimerKind.ELECTION, delay, delay);

@@ -51,9 +51,9 @@ describe("the election timer", () => {
   });
 
   test.each([
-    [99, ["PRE_CANDIDATE", "PRE_CANDIDATE"]],
-    [100, ["FOLLOWER", "PRE_CANDIDATE"]],
-  ])("is put off once if it fires a heartbeat late, and not twice: %i ms", async (late, expected) => {
+    [12, ["PRE_CANDIDATE", "PRE_CANDIDATE"]],
+    [13, ["FOLLOWER", "PRE_CANDIDATE"]],
+  ])("is put off once if it fires late, and not twice: %i ms", async (late, expected) => {
     const timers = new ManualTimers();
     const start = timers.start.bind(timers);
     timers.start = (fired: (kind: number, late: number) => void) => start((kind) => fired(kind, late));
