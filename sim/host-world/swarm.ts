@@ -8,6 +8,7 @@ import { drawReplicaSwarm } from "./ledger/settings.js";
 import { drawLine, drawTransferSwarm } from "./links/settings.js";
 import { drawServerSwarm } from "./servers/swarm.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
+import { drawSlowSwarm } from "./slow-swarm.js";
 
 /** The numbers of nodes that a run picks from, each as likely as it is frequent here. */
 const NODES = [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7];
@@ -44,6 +45,8 @@ const ROT_FACTORS = [1, 3, 10];
 const EMFILE_RUNS = 5;
 /** One run in this many, of each kind of world, has slow links. */
 const SLOW_RUNS = 17;
+/** One run of a mixed campaign in this many has a cluster that is slow as a whole. */
+const SLOW_CLUSTERS = 23;
 /** One run in this many, of each kind of world, heals only a majority at first. */
 const BARE_MAJORITY_RUNS = 2;
 /** One run of replicas in this many measures large transfers, which takes as long as ten others. */
@@ -55,6 +58,7 @@ const SALT = 0x2f0b4a91;
 /** A capacity whose log outlasts its snapshots, so a new replica replays it or copies a state, without a snapshot. */
 const LONG_LOG = { ...HOST_CAPACITY, keepEntries: 10_000 };
 
+const drawMixedSwarm = withRareLimits(drawHostSwarm);
 const drawLedgerSwarm = withRareLimits((seed) => ({
   ...drawReplicaSwarm(seed),
   capacity: seed % 4 < 2 ? LONG_LOG : HOST_CAPACITY,
@@ -62,7 +66,7 @@ const drawLedgerSwarm = withRareLimits((seed) => ({
 
 /** For each kind of campaign, the function that draws a run's settings from its seed. */
 export const SWARMS = {
-  all: withRareLimits(drawHostSwarm),
+  all: (seed: number) => (seed % SLOW_CLUSTERS === SLOW_CLUSTERS - 1 ? drawSlowSwarm(seed) : drawMixedSwarm(seed)),
   servers: withRareLimits(drawServerSwarm),
   replicas: (seed: number): Partial<HostSettings> =>
     seed % TRANSFER_RUNS === TRANSFER_RUNS - 1 ? drawTransferSwarm(seed) : drawLedgerSwarm(seed),

@@ -12,7 +12,8 @@ import { HOST_CAPACITY, type HostSettings } from "../../../sim/host-world/settin
 import { drawSlowSwarm } from "../../../sim/host-world/slow-swarm.js";
 
 const DEFAULT_TIMES = { ...HOST_CAPACITY, electionTimeout: 1000, electionJitter: 1000, heartbeat: 100 };
-const QUIET = { steps: 1, faults: new Map(), clients: 1, thinking: 400, capacity: DEFAULT_TIMES };
+const BUSY_LINE = { bytesPerMs: 12, roundTrip: 800, queueBytes: 1 << 20 };
+const QUIET = { seed: 5, steps: 1, faults: new Map(), clients: 1, thinking: 400, capacity: DEFAULT_TIMES };
 
 describe.each([
   ["nodes", {}],
@@ -23,7 +24,7 @@ describe.each([
     ["a processor for 100 of every 700 ms", { slowness: { period: 700 } }],
     ["common pauses of 3 s", { slowness: { pause: 3000 } }],
     ["common pauses of five minutes", { slowness: { pause: 300_000 } }],
-    ["round trips of 800 ms", { slowness: {}, line: { bytesPerMs: 1250, roundTrip: 800, queueBytes: 1 << 20 } }],
+    ["round trips of 800 ms", { slowness: {}, line: BUSY_LINE, clients: 8, thinking: 40 }],
   ])("with %s", async (_, slow) => {
     const { detail, probes } = await runHostWorld({ ...QUIET, ...kind, ...slow });
     expect(detail).toBeNull();
