@@ -234,7 +234,11 @@ export class Inode {
   #heal(change: Change): void {
     // Rot that came after the write stays in the cache, where processes read it.
     if ("size" in change || change.stray !== undefined || change.serial <= this.#spoiledAfter) return;
-    this.rots = this.rots.filter(({ at, before }) => before.some((byte, i) => this.durable.bytes[at + i] !== byte));
+    const left = this.rots.filter(({ at, before }) => before.some((byte, i) => this.durable.bytes[at + i] !== byte));
+    // Later rot may have restored a byte by chance. The original bytes are known only from both.
+    this.rots = this.rots.filter(({ at, bytes }) =>
+      left.some((rot) => rot.at < at + bytes.length && at < rot.at + rot.bytes.length),
+    );
     if (change.bytes.length < this.durable.length) return;
     this.damaged = false;
     this.endDamaged = false;

@@ -155,6 +155,16 @@ describe("disks", () => {
     expect([inode.durable.length, inode.damaged]).toEqual([612, true]);
   });
 
+  it("remember a flipped bit under a sector of zeros", () => {
+    const inode = new Inode();
+    inode.durable.write(0, Uint8Array.of(0, 7));
+    inode.scatter({ at: 0, before: Uint8Array.of(0), bytes: Uint8Array.of(1) });
+    inode.scatter({ at: 0, before: Uint8Array.of(1, 7), bytes: Uint8Array.of(0, 0) });
+    inode.finish(inode.start({ at: 2, bytes: Uint8Array.of(7), stray: undefined }), 1);
+    inode.sync(inode.serial);
+    expect(inode.rots).toHaveLength(2);
+  });
+
   it("tear what is longer than a sector, and lose or keep the rest", () => {
     const countsOf = (length: number) => {
       const faults = new Faults(parseHostFaults("lost,torn-sector:10"), new Rng(3), queue);
