@@ -3,7 +3,6 @@
  * docs/reference/members.md. Its leaders must stay, writes must flow, and a failover must end.
  */
 
-import type { Volume } from "../disk/volume.js";
 import type { Supervisor } from "./supervisor.js";
 import type { World } from "./world.js";
 
@@ -25,7 +24,9 @@ export interface Slowness {
   readonly pause?: number;
 }
 
-type SlowHost = Pick<Supervisor<World>, "stall" | "switchOff" | "switchOn"> & { readonly volume: Volume };
+interface SlowHost extends Pick<Supervisor<World>, "stall" | "switchOff" | "switchOn"> {
+  readonly volume: { beforeSync: (() => Promise<void>) | undefined };
+}
 
 interface SlowWorld extends World {
   readonly settings: { readonly slowness?: Slowness | undefined; readonly capacity: { electionTimeout: number } };
