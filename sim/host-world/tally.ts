@@ -52,6 +52,7 @@ const SERVER_PROBES: readonly string[] = [
   "writes replayed",
   "revisions watched",
   "watches overtaken by a compaction",
+  "snapshots loaded beside idle watches",
   "leases renewed",
   "leases expired",
   "leases revoked",

@@ -83,6 +83,7 @@ export interface ChaosOperator {
   emptyVolume?(): void;
   mixUp?(): void;
   editList?(): void;
+  leaveBehind?(): void;
   /** Restarts members at new addresses. Left out in a world whose addresses are fixed. */
   move?(): void;
   /** Deploys another program. Left out in a world whose program is fixed. */
@@ -245,6 +246,9 @@ export class Chaos {
         return;
       case "edited-list":
         operator.editList?.();
+        return;
+      case "lag":
+        operator.leaveBehind?.();
         return;
       case "log-loss":
         operator.loseLog?.();

@@ -66,6 +66,8 @@ export const SERVER_FAULTS = [
   "mix-up",
   /** The list of members of a cluster of one is edited to three. */
   "edited-list",
+  /** A running follower is cut off until it needs a snapshot. */
+  "lag",
 ] as const;
 /**
  * The remaining faults. `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running
@@ -102,6 +104,7 @@ export const CHAOS = [
   "emfile",
   "mix-up",
   "edited-list",
+  "lag",
   "skip",
   "split",
   "stall",

@@ -49,6 +49,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   emfile: 20,
   "mix-up": 20,
   "edited-list": 20,
+  lag: 20,
   split: 20,
   skip: 20,
   stall: 20,

@@ -18,6 +18,7 @@ import { WatchClient } from "./clients/watch-client.js";
 import type { Workload, WorkloadParts } from "./clients/workload.js";
 import type { ServerContext } from "./context.js";
 import { type Program, ServerHost } from "./host.js";
+import { LaggingMember } from "./lagging-member.js";
 import { NameService } from "./name-service.js";
 import { Observations } from "./observations.js";
 import { mixUpsOf, recoveryOf } from "./tools.js";
@@ -146,6 +147,12 @@ export abstract class SimCluster {
     });
   }
 
+  /** Cuts a running follower off until it needs a snapshot, unless the operator is busy. */
+  leaveBehind(): void {
+    // A cut that began after the faults have stopped could take the bare majority away.
+    this.#work("a member that lags", () => this.#lag(() => this.world.faults.on));
+  }
+
   /** Stops a member, and gives its directory and a backup to other programs, unless the operator is busy. */
   mixUp(): void {
     this.#work("a mix-up", async () => {
@@ -188,8 +195,9 @@ export abstract class SimCluster {
     return this.checkMembership() ?? this.#workloads.find(({ pending }) => pending !== undefined)?.pending;
   }
 
-  /** Reads all registers once more, and waits until every abandoned lease has expired. */
+  /** Lets a member lag, reads all registers once more, and waits until every abandoned lease has expired. */
   async finish(): Promise<void> {
+    await this.#lag(() => true);
     const { history } = this.seen;
     const handles = registerKeys(this.world.settings.keys).map(
       (key) => [key, history.begin(0, { key, kind: "read" })] as const,
@@ -298,6 +306,15 @@ export abstract class SimCluster {
       this.#task = undefined;
     };
     this.world.spawn(run());
+  }
+
+  async #lag(mayCut: () => boolean): Promise<void> {
+    const { leader, root, wanted, world } = this;
+    const followers = wanted.filter((host) => host !== leader && host.up !== undefined && !isWitness(host.up.node));
+    const host = wanted.length < 3 ? undefined : followers[root.random.below(Math.max(1, followers.length))];
+    if (host?.endpoint === undefined) return;
+    if (world.faults.on) world.faults.count("lag", () => `node ${host.id} is cut off until it needs a snapshot`);
+    await new LaggingMember(world, this, root, host, host.endpoint, this.registry.nextClientId()).run(mayCut);
   }
 
   async #repairLoss(host: ServerHost, kept: RegExp): Promise<void> {

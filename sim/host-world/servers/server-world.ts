@@ -48,6 +48,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     loseLog: () => this.clusters[0].loseLog(),
     mixUp: () => this.clusters[0].mixUp(),
     editList: () => this.#editList(),
+    leaveBehind: () => this.clusters[0].leaveBehind(),
     misroute: () => this.#misroute(),
     stepClock: (host) => this.#stepClock(host),
   };

@@ -80,5 +80,6 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
   if (random.oneIn(6)) faults.set("edited-list", 1);
   // Without snapshots, a recovery depends on the first entries of the log.
   if (settings.snapshotEntries === 0 && !faults.has("membership") && random.oneIn(2)) faults.set("disaster", 30);
+  if (settings.nodes >= 3 && !random.oneIn(2)) faults.set("lag", pick([1, 3]));
   return settings;
 }

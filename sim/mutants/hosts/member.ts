@@ -6,6 +6,7 @@ const TABLE = { tests: ["tests/host/member/rules.long.test.ts"] } as const;
 const REPLICAS = { tests: ["tests/host/member/replicas.test.ts"] } as const;
 const SERVER_WORLDS = { servers: true, tests: ["tests/sim/host-world/servers.test.ts"] } as const;
 const REPLICA_WORLDS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
+const SLOW_RECORD = { tests: ["tests/host/replica/cluster.test.ts"], title: "stored its id" } as const;
 const RECOVERY = { tests: ["tests/host/recovery/stopped-member.test.ts"] } as const;
 
 export const MEMBER_MUTANTS: readonly HostMutant[] = [
@@ -26,6 +27,22 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     servers: true,
     title: "a list that grows",
     ...TABLE,
+  },
+  {
+    name: "member-confirms-before-it-has-stored",
+    rule: "A member confirms a peer's storage id only when that id is durable.",
+    file: "host/member/roster.ts",
+    text: "await this.#merge(theirs, from);",
+    instead: "void this.#merge(theirs, from).catch(() => undefined);",
+    ...SLOW_RECORD,
+  },
+  {
+    name: "member-confirms-a-repeat-early",
+    rule: "A repeated request for a confirmation waits for the write that the first one began.",
+    file: "host/member/roster.ts",
+    text: "return record.durable();",
+    instead: "return Promise.resolve();",
+    ...SLOW_RECORD,
   },
   {
     name: "member-takes-an-edited-list",

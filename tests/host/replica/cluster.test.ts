@@ -2,6 +2,7 @@
 
 import { describe, expect, it, vi } from "vitest";
 import type { ChangeEvent, LeaderEvent } from "../../../host/index.js";
+import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
 import { journal } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
@@ -115,6 +116,29 @@ describe("a member that lost its data", () => {
     await cluster.sleep(2000);
     expect(cluster.failures).toMatchObject([{ name: "LostDataError" }]);
     expect([empty.node.term, other.leader]).toEqual([0, 0]);
+  });
+
+  it("is refused by the only peer that has stored its id, after a slow write and a power failure there", async () => {
+    const cluster = new VirtualCluster(3);
+    let durable: string | undefined;
+    // The write outlasts a request, so member 3 asks again while it is in flight.
+    const write = async (text: string) => {
+      if (text.includes('"3":')) await new Promise((resolve) => setTimeout(resolve, 5000));
+      durable = text;
+    };
+    const recordWith = (text?: string) => ({ record: new ReplicaRecord({ read: () => text, write }, "journal", 2) });
+    const [one, two] = await cluster.settle(
+      Promise.all([cluster.open(journal, 1), cluster.open(journal, 2, recordWith())]),
+    );
+    await cluster.settle(two.commands.add("a"));
+    await cluster.settle(one.stop());
+    const three = await cluster.start(journal, 3);
+    await cluster.settle(two.commands.add("needs member 3"));
+    const afterPowerFailure = recordWith(durable);
+    await cluster.settle(Promise.all([two.stop(), three.stop()]));
+    cluster.disks.delete(3);
+    await cluster.start(journal, 2, afterPowerFailure);
+    await expect(cluster.start(journal, 3)).rejects.toMatchObject({ name: "LostDataError" });
   });
 
   it("does not keep apart two initial members that have met different runs of it", async () => {

@@ -47,10 +47,12 @@ describe("no rule is broken in runs that reach", () => {
     [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
     [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
     [["lost logs repaired"], "log-loss:5,snapshot,power,lost", {}],
+    [["snapshots loaded beside idle watches"], "lag", { users: true }, { steps: 4000 }],
   ])("%j, with %s", expectToReach);
 
   longTest.each<Reach>([
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
+    [["snapshots loaded beside idle watches"], "lag:3,kill,drop,delay", { users: true, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
     [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
