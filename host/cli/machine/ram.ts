@@ -43,8 +43,8 @@ export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, 
   const fast = Math.floor(headroom * (8 * KIB + 4 * code + data + state));
   const classic = Math.floor(headroom * (18 * KIB + 1.5 * code + data + state));
   return {
-    fast: { pool: 93 * KIB + fast, heap: CORE_MEMORY + memory },
-    classic: { pool: 52 * KIB + classic, heap: CORE_MEMORY + memory },
+    fast: { pool: 96 * KIB + fast, heap: CORE_MEMORY + memory },
+    classic: { pool: 54 * KIB + classic, heap: CORE_MEMORY + memory },
     hybrid: { pool: CORE_MEMORY + 2 * KIB + fast, heap: memory },
     wasm2c: { pool: CORE_MEMORY + 2 * KIB + memory + state, heap: 0 },
   };

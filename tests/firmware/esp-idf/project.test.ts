@@ -1,11 +1,11 @@
 /** The ESP-IDF project, without ESP-IDF: its settings and partitions add up, and its sources compile for every target. */
 
-import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { compile, realHeaders } from "./compile.js";
+import { compile, FLAGS, INCLUDES, realHeaders } from "./compile.js";
 import {
   defaultsOf,
   OWN_KCONFIG,
@@ -22,6 +22,10 @@ import {
 const WAMR = rootOf("WAMR");
 const SECTOR = 4096;
 const MIB = 1024 * 1024;
+/** A machine whose share of the classic interpreter's pool is 44 KiB, beside 16 KiB of linear memory. */
+const MACHINE = Object.entries({ CODE: 8192, DATA: 2048, STATE: 12_288, MEMORY: 14_000 }).map(
+  ([name, bytes]) => `MACHINE_${name}_BYTES=${bytes}`,
+);
 
 /** Settings of ESP-IDF's own that the project sets: which of its components' Kconfig files has each. */
 const ESP_IDF = {
@@ -98,6 +102,25 @@ it.each([
   const input = `#include "chip_pins.h"\nint main(void) { return !chip_is_memory_pin(${last}) || chip_is_memory_pin(${last + 1}); }`;
   execFileSync("cc", [...includes, "-o", join(place, "check"), "-xc", "-"], { input });
   expect(() => execFileSync(join(place, "check"))).not.toThrow();
+});
+
+// Each pool was just enough with the core of release 1.3.2.
+it.each([
+  { kib: 93, enough: 96, settings: [], isFast: true },
+  { kib: 52, enough: 54, settings: [], isFast: false },
+  { kib: 96, enough: 98, settings: MACHINE, isFast: false },
+  { kib: 112, enough: 114, settings: [...MACHINE, "CONFIG_METALRAFT_MEMORY_IN_POOL"], isFast: false },
+])("the build says that a fixed pool of $kib KiB must grow", ({ enough, isFast, kib, settings }) => {
+  const place = mkdtempSync(join(directory, "pool-"));
+  writeFileSync(join(place, "sdkconfig.h"), isFast ? "#define CONFIG_WAMR_INTERP_FAST 1" : "");
+  const build = (pool: number) => {
+    const macros = [...settings, `CONFIG_METALRAFT_POOL_KIB=${pool}`].map((macro) => `-D${macro}`);
+    const includes = [place, ...INCLUDES].map((path) => `-I${path}`);
+    const header = join(PROJECT, "components/metalraft/pool.h");
+    return spawnSync("cc", [...FLAGS, ...macros, ...includes, "-fsyntax-only", header], { encoding: "utf8" });
+  };
+  expect(build(kib)).toMatchObject({ status: 0, stderr: expect.stringContaining("Raise CONFIG_METALRAFT_POOL_KIB") });
+  for (const pool of [enough, 0]) expect(build(pool)).toMatchObject({ status: 0, stderr: "" });
 });
 
 describe.each(TARGETS)("the settings for %s", (target) => {

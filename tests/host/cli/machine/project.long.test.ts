@@ -16,6 +16,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { machineCommand } from "../../../../host/cli/machine/machine.js";
 import { Project, readMachine } from "../../../../host/cli/machine/project-directory.js";
 import { largestPool } from "../../../../host/cli/machine/ram.js";
+import { type Pool, roomOf } from "../../../../host/cli/machine/room.js";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { COMPILE_TIMEOUT } from "../../wasm-machine/sources.js";
@@ -206,6 +207,17 @@ test.each([
   for (const flags of [[], ["--engine", flag]]) expect(await update(...flags)).toContain("room to grow: about");
   expect(readFileSync(at("p/sdkconfig.cluster"), "utf8")).toBe(presets);
   expect(project.pool).toMatchObject({ engine, reserve: 20 * 1024 });
+});
+
+test("a fixed pool grows if it held the machine only beside the core of release 1.3.2", patient, async () => {
+  const { at, project, update } = await largeProject("--engine", "wamr");
+  const room = () => roomOf(readMachine(project.imageMachine ?? ""), project.pool as Pool);
+  const presets = (kib: number) => `CONFIG_WAMR_INTERP_CLASSIC=y\nCONFIG_METALRAFT_POOL_KIB=${kib}\n`;
+  writeFileSync(at("p/sdkconfig.cluster"), presets(100));
+  writeFileSync(at("p/sdkconfig.cluster"), presets(99 - Math.floor(room() / 1024)));
+  expect(Math.floor(room() / 1024)).toBe(-1);
+  expect(await update()).toMatch(/WAMR classic\n {2}room to grow: about/);
+  expect(room()).toBeGreaterThan(0);
 });
 
 test.each([

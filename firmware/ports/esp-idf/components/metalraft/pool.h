@@ -11,9 +11,9 @@
 #if defined(CONFIG_METALRAFT_ENGINE_WASM2C) || defined(CONFIG_METALRAFT_ENGINE_HYBRID)
 #define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2560)
 #elif defined(CONFIG_WAMR_INTERP_FAST)
-#define CORE_POOL_BYTES (93 * 1024)
+#define CORE_POOL_BYTES (96 * 1024)
 #else
-#define CORE_POOL_BYTES (52 * 1024)
+#define CORE_POOL_BYTES (54 * 1024)
 #endif
 
 /* Under WAMR, a machine gets a quarter more, for a deployed version. */
@@ -31,6 +31,22 @@
 #define POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES)
 #else
 #define POOL_BYTES CORE_POOL_BYTES
+#endif
+
+/* The least that a board needs to start. WAMR rounds linear memory up to 4 KiB. */
+#if !defined(MACHINE_CODE_BYTES)
+#define MIN_POOL_BYTES CORE_POOL_BYTES
+#elif defined(CONFIG_METALRAFT_ENGINE_WASM2C)
+#define MIN_POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES)
+#elif defined(CONFIG_METALRAFT_MEMORY_IN_POOL)
+#define MIN_POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES * 4 / 5 + (MACHINE_MEMORY_BYTES + 4095) / 4096 * 4096)
+#else
+#define MIN_POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES * 4 / 5)
+#endif
+
+/* No error, because the sizes are estimates: a slightly smaller pool may work. */
+#if CONFIG_METALRAFT_POOL_KIB > 0 && POOL_BYTES < MIN_POOL_BYTES
+#pragma message("warning: the board may not start. Raise CONFIG_METALRAFT_POOL_KIB until this is gone, or set it to 0")
 #endif
 
 #endif
