@@ -115,10 +115,16 @@ describe.each(cores)("slowness on $name", ({ make }) => {
     expect(w.state(2).last - 1).toBe(most);
   });
 
-  it("a full member beside a witness sends no receipt, so that the witness can stand in for it", () => {
+  it("a full member beside a witness sends receipts only until a sync is overdue, so that the witness can stand in", () => {
     const w = writing({ members: [{ id: 1 }, { id: 2 }, { id: 3, roles: VOTER | WITNESS }] });
     beat(w);
     expect(w.inFlight(2, 1)).toEqual([]);
+    // That sync took one heartbeat interval.
+    w.deliverAll();
+    w.propose(1, "y");
+    w.deliver(1, 2);
+    for (let i = 0; i < 10; i++) beat(w);
+    expect(w.inFlight(2, 1)).toEqual(new Array(1 + 4).fill(RECEIPT));
   });
 
   it("a leader does not count the time in which it did not run, but it does count its heartbeats", () => {

@@ -146,6 +146,13 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     instead: "false) return false;",
   },
   {
+    name: "no-receipts-beside-a-witness",
+    rule: "A full member beside a witness sends receipts while its disk is as slow as before.",
+    file: PACE,
+    text: "if (duration / OVERDUE_SYNCS <= n.syncTime) return true;",
+    instead: "",
+  },
+  {
     name: "long-link-without-a-queue",
     rule: "The credit also grows on a link whose round trip leaves no reserve.",
     file: CREDIT,

@@ -80,8 +80,11 @@ describe("the election timer", () => {
   });
 });
 
-test("with syncs of 800 ms, writes of 64 KiB flow in one term, and no disk seems to hang", async () => {
-  const cluster = await DiskCluster.with(1, { segmentBytes: 2 << 20, more: () => ({ capacity: {} }) });
+test.each([
+  ["three full members", {}],
+  ["a witness", { witness: 3 }],
+])("with %s and syncs of 800 ms, writes of 64 KiB flow in one term, and no disk seems to hang", async (_, options) => {
+  const cluster = await DiskCluster.with(1, { ...options, segmentBytes: 2 << 20, more: () => ({ capacity: {} }) });
   const { node } = cluster.member((await cluster.roles())[0]);
   const { term } = node;
   for (const id of cluster.ids) slowDown(cluster, id, SYNC_MS);
@@ -91,6 +94,19 @@ test("with syncs of 800 ms, writes of 64 KiB flow in one term, and no disk seems
   await cluster.settle(Promise.all(Array.from({ length: 16 }, client)));
   expect([node.isLeader, node.term]).toEqual([true, term]);
   expect(cluster.ids.flatMap((id) => cluster.said(id, "disk-hangs"))).toEqual([]);
+});
+
+test("two full members with syncs of 800 ms elect one leader, which stays, while their witness is down", async () => {
+  const cluster = await DiskCluster.with(1, { witness: 3, more: () => ({ capacity: {} }) });
+  for (const id of [1, 2]) slowDown(cluster, id, SYNC_MS);
+  await cluster.write(1);
+  await cluster.stop(3);
+  cluster.network.filter = () => false;
+  await cluster.sleep(4 * TIMEOUT);
+  cluster.network.filter = undefined;
+  const { term } = cluster.member(1).node;
+  await cluster.write(20);
+  expect(cluster.member(1).node.term).toBe(term + 1);
 });
 
 test("a disk that sticks within a batch is noticed three election timeouts after its last progress", async () => {

@@ -59,7 +59,7 @@ describe("each of the rarer faults", () => {
   longTest.each(RARER_FAULTS)("%s is injected, breaks nothing, is replayed from a trace, and heals", (fault) => {
     const faults = [...USUAL_FAULTS, fault];
     let injected = 0;
-    for (let seed = 1; seed <= 2 && (INCLUDES_ALL_TIER || injected === 0); seed++) {
+    for (let seed = 1; seed <= 4 && (injected === 0 || (INCLUDES_ALL_TIER && seed <= 2)); seed++) {
       const { result, trace } = recordRun({ seed, nodes: 3 + seed, steps: 3000, faults, liveness: true });
       expect([seed, result.violation, result.explanation]).toEqual([seed, null, null]);
       expect(result.recovery).not.toBeNull();
