@@ -21,6 +21,7 @@ import type { ComparisonPolicy } from "../options.js";
 import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
+import { type Counts, RoundOrder } from "./round-order.js";
 
 /** The usual interval between comparisons, in ms, and the average hashing rate that limits it for large states. */
 const INTERVAL_MS = 30_000;
@@ -60,6 +61,14 @@ interface DigestRequest {
   readonly timeout: number;
   /** The way in which the state is read. Members that differ in it are not compared: see `ComparisonPolicy.method`. */
   readonly method?: string;
+  /** Asks for a {@link Digest} in place of its text. Releases up to 1.3.2 neither set nor heed it. */
+  readonly wantsCounts?: boolean;
+}
+
+interface Digest {
+  /** Empty if the member abstains. */
+  readonly text: string;
+  readonly counts?: Counts;
 }
 
 type Request =
@@ -67,7 +76,12 @@ type Request =
   /** Asks for the latest result. A member sends it after its start, or when a comparison is overdue. */
   | { readonly get: "result"; readonly isOverdue?: boolean }
   /** Announces the result of a comparison. `compared` are the members that took part. */
-  | { readonly get: "nothing"; readonly result: Corruption; readonly compared?: readonly NodeId[] };
+  | {
+      readonly get: "nothing";
+      readonly result: Corruption;
+      readonly compared?: readonly NodeId[];
+      readonly counts?: Counts;
+    };
 
 export interface StateComparisonOptions {
   readonly policy?: ComparisonPolicy | undefined;
@@ -90,6 +104,7 @@ export class StateComparison {
   /** The index of the last round that this node took part in, if it was an outlier there. It stays one in the rounds that it misses. */
   differedAt: number | undefined;
   readonly #options: StateComparisonOptions;
+  readonly #order: RoundOrder;
   /** The state includes the commands up to this index, at least in part. */
   #begun = 0;
   /** The digest that waits for its index. */
@@ -111,6 +126,7 @@ export class StateComparison {
 
   constructor(options: StateComparisonOptions) {
     this.#options = options;
+    this.#order = new RoundOrder(`${options.context.id}/${options.context.core.plan.incarnation}`);
     options.requests.handle(RequestKind.DIGEST, (bytes, from) => this.#respond(decodeJson(bytes), from));
   }
 
@@ -249,9 +265,16 @@ export class StateComparison {
       get: "digest",
       index: core.last,
       timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.#cost),
+      wantsCounts: true,
       ...(method !== "" && { method }),
     } as const;
-    const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
+    const counts = this.#order.countRound();
+    const ask = async (member: NodeId) => {
+      const digest = await (member === id ? this.#countedDigest(request) : this.#ask<Digest | string>(member, request));
+      if (typeof digest !== "object") return digest;
+      Object.assign(counts, digest.counts);
+      return digest.text;
+    };
     const digests = await Promise.all(holders.map(ask));
     this.#lastRound = context.now();
     const responses = holders.flatMap((member, i) =>
@@ -268,22 +291,27 @@ export class StateComparison {
       this.#options.policy?.trusted?.(),
     );
     const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
-    this.#adopt(result, compared);
+    if (this.#order.passes(counts, compared.includes(id))) this.#adopt(result, compared);
     // A follower that has compared nothing may be cut off, and know less than the others.
     if (!isLeader && compared.length === 0) return false;
-    for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared });
+    for (const member of members)
+      if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared, counts });
     return compared.length === holders.length;
   }
 
   async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
-    const { core, running } = this.#options.context;
+    const { core, id, running } = this.#options.context;
     if (!running) throw new Error("the node is not running");
     if (request.get === "result") {
       this.#isRoundWanted ||= request.isOverdue !== true && core.rolesOf(from) !== 0;
       return encodeJson(this.result);
     }
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
-    if (request.get === "digest") return encodeJson((await this.#digest(request)) ?? "");
+    if (request.get === "digest") {
+      const digest = await this.#countedDigest(request);
+      return encodeJson(request.wantsCounts === true ? digest : digest.text);
+    }
+    if (!this.#order.passes(request.counts, request.compared?.includes(id) === true)) return encodeJson(null);
     this.#lastRound = this.#options.context.now();
     this.#adopt(request.result, request.compared);
     return encodeJson(null);
@@ -300,6 +328,11 @@ export class StateComparison {
       if (error instanceof PeerRequestError) return undefined;
       throw error;
     }
+  }
+
+  async #countedDigest(request: DigestRequest): Promise<Digest> {
+    const text = await this.#digest(request);
+    return text === undefined ? { text: "" } : { text, counts: this.#order.countDigest() };
   }
 
   /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */

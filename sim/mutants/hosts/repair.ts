@@ -198,6 +198,14 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: COMPARISONS,
   },
   {
+    name: "late-result-overrides-a-newer-one",
+    rule: "A member ignores the result of a comparison if it knows a newer one.",
+    file: "host/node/repair/round-order.ts",
+    text: ".every(isNew))) return false;",
+    instead: ".every(isNew))) return true;",
+    tests: COMPARISONS,
+  },
+  {
     name: "bad-sector-stops-the-node",
     rule: "A sector that cannot be read is damage, and is repaired.",
     file: "host/storage/fs/bad-sectors.ts",

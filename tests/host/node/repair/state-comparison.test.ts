@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { CorruptError } from "../../../../host/index.js";
+import { RoundOrder } from "../../../../host/node/repair/round-order.js";
 import { compareDigests } from "../../../../host/node/repair/state-comparison.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
 import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
@@ -49,6 +50,47 @@ test.each([0, 1])(
     expect(cluster.said(odd, "states-agree")).toHaveLength(1);
   },
 );
+
+test.each([
+  ["took part", false, false],
+  ["abstained", true, false],
+  ["has restarted since", false, true],
+])(
+  "a late round of an idle cluster does not override a newer one at a member that %s",
+  async (_, abstains, restarts) => {
+    const cluster = await DiskCluster.with(5, { ...COMPARED, size: 4 });
+    const [leader, odd, third] = await cluster.roles();
+    const compare = () => cluster.settle(cluster.member(leader).node.compareStates()).then(() => cluster.sleep(50));
+    const { applied } = cluster.member(odd).machine;
+    const [right = ""] = applied.splice(2, 1, "wrong");
+    const requests: Uint8Array[] = [];
+    await cluster.sleep(3000);
+    cluster.network.filter = (from, to, bytes) => {
+      if (from !== leader || to !== third || !isPacket(bytes)) return true;
+      if (abstains && Buffer.from(bytes).includes('"digest"')) return false;
+      requests.push(bytes.slice());
+      return true;
+    };
+    await compare();
+    const late = requests.splice(0);
+    expect(cluster.member(third).node.health.corruption?.outliers).toEqual([odd]);
+    applied[2] = right;
+    await compare();
+    if (restarts) await cluster.stop(third).then(() => cluster.start(third));
+    for (const request of late) {
+      cluster.network.carry(leader, third, request);
+      await cluster.sleep(20);
+      expect(cluster.member(third).node.health.corruption).toBeUndefined();
+    }
+  },
+);
+
+test("a round without this member's digest does not displace the verdict of one that overlaps it", () => {
+  const order = new RoundOrder("own");
+  const counts = { ...order.countDigest(), other: 1 };
+  expect(order.passes({ ...order.countDigest(), other: 2 }, false)).toBe(true);
+  expect([order.passes(counts, true), order.passes(counts, true)]).toEqual([true, false]);
+});
 
 test("the odd one out serves no reads after a restart of all members, until it agrees in a round", async () => {
   let isHashing = true;
