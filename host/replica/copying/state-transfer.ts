@@ -4,8 +4,12 @@
  *
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
  * Each request leaves the link idle for a round trip, so the receiver asks for many pieces under one number.
+ *
+ * After a sender's restart, late requests can begin the transfer again with another state. So each response has the
+ * checksum of all pieces so far, which the receiver verifies before its store gets them.
  */
 
+import { crc32c } from "../../base/crc32c.js";
 import { describeError } from "../../base/fs-errors.js";
 import { repeat, sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
@@ -39,6 +43,8 @@ interface Request {
   readonly index: number;
   /** A receiver of 1.1.0 takes only single pieces. */
   readonly wantsBatch?: boolean;
+  /** Asks for a {@link Checked} response. Releases up to 1.3.2 neither set nor heed it. */
+  readonly wantsChecksum?: boolean;
   /** Set if the request only keeps the transfer alive. */
   readonly isKeepAlive?: boolean;
 }
@@ -46,9 +52,16 @@ interface Request {
 /** Pieces of a state, or a status. With "pending" the request is repeated, and with "later" the whole transfer. */
 type Response = Uint8Array | Uint8Array[] | "end" | "pending" | "later" | "never";
 
+interface Checked {
+  readonly response: Response;
+  /** The CRC-32C of the transfer's pieces, up to the last one of this response. */
+  readonly checksum?: number;
+}
+
 interface Outgoing {
   readonly transfer: number;
   readonly pieces: AsyncGenerator<Uint8Array>;
+  readonly sent: { checksum: number };
   piece: number;
   response: Promise<Response>;
   cancelExpiry(): void;
@@ -73,7 +86,7 @@ export class StateTransfer {
   /** Starts responding to peers' requests for this member's state. */
   open(): void {
     const context = this.#context;
-    serve<Request, Response>(context, RequestKind.STATE, (request, from) => this.#respond(request, from));
+    serve<Request, Response | Checked>(context, RequestKind.STATE, (request, from) => this.#respond(request, from));
     context.signal.addEventListener("abort", () => {
       for (const peer of this.#outgoing.keys()) this.#drop(peer);
     });
@@ -122,9 +135,13 @@ export class StateTransfer {
     const report = (more = "") =>
       progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}${more}`);
     let askedAt = runtime.now();
-    const fetch = () => {
+    let received = 0;
+    const fetch = async () => {
       askedAt = runtime.now();
-      return this.#fetch(peer, { transfer, piece, index, wantsBatch: true }, report);
+      const request = { transfer, piece, index, wantsBatch: true, wantsChecksum: true };
+      const { checksum, response } = await this.#fetch(peer, request, report);
+      for (const each of typeof response === "string" ? [] : [response].flat()) received = crc32c(each, received);
+      return (checksum ?? received) === received ? response : "later";
     };
     let failure: Response | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -167,27 +184,29 @@ export class StateTransfer {
     return failure ?? "end";
   }
 
-  async #fetch(peer: NodeId, request: Request, onResponse: () => void): Promise<Response> {
+  async #fetch(peer: NodeId, request: Request, onResponse: () => void): Promise<Checked> {
     const { electionTimeout, node, signal } = this.#context;
     const options = { probeInterval: electionTimeout, idleTimeout: MAX_SILENCE * electionTimeout };
     for (let silence = 0; silence < MAX_SILENCE && !signal.aborted; ) {
       try {
         const bytes = await node.requests.request(peer, RequestKind.STATE, encodeData(request), options);
-        const response = decodeData(bytes) as Response;
+        const response = decodeData(bytes) as Response | Checked;
         onResponse();
-        if (response !== "pending") return response;
+        if (response !== "pending")
+          return typeof response === "object" && "response" in response ? response : { response };
         silence = 0;
       } catch (error) {
         const reason = error instanceof PeerRequestError ? error.reason : undefined;
-        if (reason === "unsupported") return "never";
+        if (reason === "unsupported") return { response: "never" };
         if (reason === "timeout" && !(error instanceof LostRequestError)) break;
         silence++;
       }
     }
-    return "later";
+    return { response: "later" };
   }
 
-  async #respond({ index, isKeepAlive, piece, transfer, wantsBatch }: Request, from: NodeId): Promise<Response> {
+  async #respond(request: Request, from: NodeId): Promise<Response | Checked> {
+    const { index, isKeepAlive, piece, transfer, wantsBatch, wantsChecksum } = request;
     const { electionTimeout, id, interpreter, node, queue, record, runtime, signal, standing } = this.#context;
     const { sendsState } = standing();
     if (sendsState !== "now") return sendsState;
@@ -199,8 +218,9 @@ export class StateTransfer {
       if (queue.isStreaming || runtime.now() < this.#pausedUntil) return "later";
       if (this.#dropped.get(from)?.includes(transfer)) return "later";
       this.#drop(from);
-      const pieces = cut(queue.snapshotStream());
-      this.#outgoing.set(from, { transfer, pieces, piece, response: this.#nextOf(pieces), cancelExpiry() {} });
+      const sent = { checksum: 0 };
+      const pieces = cut(queue.snapshotStream(), sent);
+      this.#outgoing.set(from, { transfer, pieces, sent, piece, response: this.#nextOf(pieces), cancelExpiry() {} });
     }
     const outgoing = this.#outgoing.get(from);
     if (outgoing?.transfer !== transfer || piece < outgoing.piece || piece > outgoing.piece + 1) return "later";
@@ -211,7 +231,9 @@ export class StateTransfer {
     outgoing.piece = piece;
     return new Promise((resolve) => {
       const cancel = runtime.after(electionTimeout / 2, () => resolve("pending"));
-      void outgoing.response.then(resolve).then(cancel);
+      void outgoing.response
+        .then((response) => resolve(wantsChecksum ? { response, ...outgoing.sent } : response))
+        .then(cancel);
     });
   }
 
@@ -248,8 +270,12 @@ export class StateTransfer {
   }
 }
 
-async function* cut(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of stream) {
-    for (let at = 0; at < piece.length; at += PIECE_BYTES) yield piece.subarray(at, at + PIECE_BYTES);
+async function* cut(stream: AsyncIterable<Uint8Array>, sent: Outgoing["sent"]): AsyncGenerator<Uint8Array> {
+  for await (const whole of stream) {
+    for (let at = 0; at < whole.length; at += PIECE_BYTES) {
+      const piece = whole.subarray(at, at + PIECE_BYTES);
+      sent.checksum = crc32c(piece, sent.checksum);
+      yield piece;
+    }
   }
 }

@@ -2,8 +2,8 @@
  * Peer requests: requests and responses between members, next to Raft's messages on any transport, and so under its TLS or its key.
  *
  * They have the guarantees of the transport. A request or its response may be lost, which ends in a timeout; the caller decides whether
- * to try again. A request may arrive twice, so handlers must be idempotent. Payloads arrive whole or not at all. A peer of a release
- * without peer requests ignores them.
+ * to try again. A request may arrive twice, so handlers must be idempotent. A payload arrives in its full length or not
+ * at all, but see download.ts for long responses. A peer of a release without peer requests ignores them.
  *
  * They need no running core: the transport must be started, know the peer, and pass its messages to {@link PeerRequests.receive}.
  */

@@ -22,6 +22,8 @@ const TRANSFERS: readonly Row[] = [
     TRANSFER, 'message }));\n      return "later";', 'message }));\n      return "never";'],
   ["mixes-two-states", "A dropped transfer is never begun again.", "late request",
     TRANSFER, "this.#dropped.get(from)?.includes(transfer)", "false"],
+  ["is-not-checked", "A store gets only pieces that continue those before them.", "checksum",
+    TRANSFER, "(checksum ?? received) === received", "(checksum ?? received) >= 0"],
   ["precedes-its-record", "The record is durable before a copy replaces a store.", "record says so",
     "host/replica/cluster/store-position.ts", "then(() => true, report)", "then(() => true, () => true)"],
   ["lends-a-session-to-a-timer", "A timer uses only a session that it has opened itself.", "no other member's session",

@@ -5,6 +5,7 @@ import { decodeData, encodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { StateNeededError } from "../../../../host/replica/state/interpreter.js";
+import { isPacket } from "../../../../host/transport/requests/format.js";
 import { RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { Copies, type Store } from "./copies.js";
 
@@ -68,6 +69,20 @@ it.each(["joins", "has joined"])(
     expect(cluster.told).toMatch(/member 1 could not send its state.*the database is busy/);
   },
 );
+
+it("a copy starts again if a response does not fit the checksum", async () => {
+  const cluster = new Copies(1);
+  await cluster.found(cluster.shop());
+  let changes = 0;
+  cluster.drops = (_from, _to, bytes) => {
+    const message = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const at = isPacket(bytes) ? message.indexOf('["first"]') : -1;
+    if (at >= 0 && changes++ === 0) message.write('["other"]', at);
+    return false;
+  };
+  await cluster.start(cluster.shop(), 2, { contact: 1 });
+  expect([await cluster.linesOf(2), changes]).toEqual([["first"], 2]);
+});
 
 describe("a sender", () => {
   let cluster: Copies;
