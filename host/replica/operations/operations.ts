@@ -7,7 +7,14 @@ import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness, NO_VOTER_YET, STATE_DIFFERS } from "../../member/readiness.js";
-import { BadChangeError, ChangePendingError, CorruptError, NoQuorumError, StoppedError } from "../../node/errors.js";
+import {
+  BadChangeError,
+  ChangePendingError,
+  CorruptError,
+  NoQuorumError,
+  SnapshotError,
+  StoppedError,
+} from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { PREPARING } from "../../node/snapshot/progress.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
@@ -21,7 +28,7 @@ import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { Standing } from "../standing.js";
 import { CallMonitor } from "./call-monitor.js";
-import { KEPT_SNAPSHOTS, type PinnedSnapshots } from "./pinned-snapshots.js";
+import { KEPT_SNAPSHOTS, type Pin, type PinnedSnapshots } from "./pinned-snapshots.js";
 import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
 
 const PIECE_BYTES = 256 << 10;
@@ -121,7 +128,7 @@ export class Operations {
     const info = await this.#takeSnapshot(options.signal);
     const label = encodeLabel(backupOwnerOf(this.machine));
     const labelled = { ...info, bytes: label.length + info.bytes };
-    return snapshots.pin(info.index, () => sink(labelled, this.#pieces(label, info, options.signal)));
+    return snapshots.pin(info.index, (pin) => sink(labelled, this.#pieces(label, info, pin, options.signal)));
   }
 
   async backupToFile(file: string, options: CallOptions): Promise<SnapshotInfo> {
@@ -206,6 +213,7 @@ export class Operations {
   async *#pieces(
     label: Uint8Array,
     { bytes, index }: SnapshotInfo,
+    pin: Pin,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array> {
     const { snapshots } = this;
@@ -214,6 +222,7 @@ export class Operations {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
       await snapshots.prefetch(index, at, piece.length);
       this.#expectWanted(signal);
+      if (pin.isReplaced) throw new SnapshotError("a repair or a resync replaced the snapshot: take the backup again");
       snapshots.read(index, at, piece);
       yield piece;
     }

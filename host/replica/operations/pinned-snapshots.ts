@@ -6,11 +6,16 @@ import type { EntryPosition } from "../../traits/machine.js";
 /** The number of snapshots that a node keeps. It falls back on the older one if the newest is damaged. */
 export const KEPT_SNAPSHOTS = 2;
 
+export interface Pin {
+  readonly index: number;
+  /** Whether another snapshot of this index has taken the place of the pinned one, perhaps with other bytes. */
+  isReplaced: boolean;
+}
+
 export class PinnedSnapshots implements SnapshotStore {
   readonly place: string;
   readonly #inner: SnapshotStore;
-  /** The index that each reader has pinned. */
-  readonly #pins: number[] = [];
+  readonly #pins = new Set<Pin>();
   /** Pinned snapshots that the node has removed. After a stop, its next run removes them. */
   readonly #removed = new Set<number>();
   readonly #stored = new Set<number>();
@@ -31,19 +36,20 @@ export class PinnedSnapshots implements SnapshotStore {
   }
 
   /** Keeps a snapshot until `use` has settled. */
-  async pin<Result>(index: number, use: () => Promise<Result>): Promise<Result> {
-    this.#pins.push(index);
+  async pin<Result>(index: number, use: (pin: Pin) => Promise<Result>): Promise<Result> {
+    const pin = { index, isReplaced: false };
+    this.#pins.add(pin);
     try {
-      return await use();
+      return await use(pin);
     } finally {
-      this.#pins.splice(this.#pins.indexOf(index), 1);
+      this.#pins.delete(pin);
       if (this.#removed.delete(index)) await this.remove(index).catch(() => undefined);
     }
   }
 
   async remove(index: number): Promise<void> {
     this.#stored.delete(index);
-    if (this.#pins.includes(index)) this.#removed.add(index);
+    if ([...this.#pins].some((pin) => pin.index === index)) this.#removed.add(index);
     else await this.#inner.remove(index);
   }
 
@@ -58,6 +64,7 @@ export class PinnedSnapshots implements SnapshotStore {
       write: (bytes) => writer.write(bytes),
       abort: () => writer.abort(),
       commit: async () => {
+        for (const pin of this.#pins) pin.isReplaced ||= pin.index === position.index;
         const info = await writer.commit();
         this.#stored.add(info.index);
         return info;

@@ -177,6 +177,17 @@ describe("a replica's backup", () => {
     expect([text.includes("saved"), text.includes("newer"), snapshots().length]).toEqual([true, false, 2]);
   });
 
+  it("fails if a snapshot of the same index replaces its own", async () => {
+    const replica = await start(journal, { data: path("old") });
+    await replica.commands.add("saved");
+    await identified([replica]);
+    const backup = (replica as unknown as RunningReplica).operations.backup(async (_, pieces) => {
+      await replica.node.renewSnapshot();
+      for await (const _piece of pieces);
+    });
+    await expect(backup).rejects.toThrow("take the backup again");
+  });
+
   it("founds no empty cluster if its snapshot cannot be read at the first start", async () => {
     await (await backUp()).stop();
     const options = { data: path("new"), restore: path("backup") };
