@@ -101,7 +101,7 @@ export class RepairCoordinator {
       const holdings = context.running ? this.#live : this.#startup?.repair.salvaged;
       if (holdings === undefined) throw new Error("the node is starting");
       const deadline = context.now() + context.core.plan.electionTimeout;
-      return respond(holdings, bytes, from, () => context.now() < deadline);
+      return respond(holdings, snapshotOwner, bytes, from, () => context.now() < deadline);
     });
   }
 
@@ -123,7 +123,7 @@ export class RepairCoordinator {
 
   /** Repairs a storage that is not open. The transport must be started. See {@link StartupRepair.run}. */
   async repair(cause: DamageError, onWaiting: () => void): Promise<void> {
-    const { context, dial, joins, members, snapshots, standalone, storage } = this.#options;
+    const { context, dial, joins, members, snapshotOwner, snapshots, standalone, storage } = this.#options;
     if (storage.repair === undefined) throw cause;
     const salvage = await storage.repair.salvage();
     const peers = new Set(members.map(({ id }) => id).filter((id) => id !== context.id));
@@ -133,6 +133,7 @@ export class RepairCoordinator {
       cause,
       salvage,
       store: snapshots,
+      snapshots: snapshotOwner,
       initialMembers: joins === true ? [] : members,
       isStandalone: standalone === true,
       client: this.#client,

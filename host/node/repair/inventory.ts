@@ -6,6 +6,11 @@ import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
 
+export interface OfferedSnapshot extends SnapshotInfo {
+  /** See `Snapshots.edition`. Requests for the snapshot repeat it. Releases up to 1.3.2 neither send nor check it. */
+  readonly edition?: number | undefined;
+}
+
 export interface Inventory {
   /** The node's term. It is only a lower bound while the node's vote is unknown. */
   readonly term: number;
@@ -18,7 +23,7 @@ export interface Inventory {
   readonly bound: EntryPosition;
   readonly spans: readonly Span[];
   /** The node's intact snapshots. */
-  readonly snapshots: readonly SnapshotInfo[];
+  readonly snapshots: readonly OfferedSnapshot[];
   /** The newest configuration that the node knows, which is in effect from `index` on. */
   readonly configuration: { readonly index: number; readonly members: readonly MemberInfo[] };
   /** Whether damage may hide a later configuration. */

@@ -28,12 +28,11 @@
 
 import { invariant } from "../../base/invariant.js";
 import { MemberRole } from "../../core/abi.js";
-import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
 import type { HardState } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
-import { compare, contains, hasRole, type Inventory, isWitness, newest } from "./inventory.js";
+import { compare, contains, hasRole, type Inventory, isWitness, newest, type OfferedSnapshot } from "./inventory.js";
 
 export interface Situation {
   /** The damaged node. */
@@ -54,7 +53,7 @@ export interface Fetch extends IndexRange {
 
 /** A complete log: a snapshot, unless it begins at index 1, and the entries after it in ascending order. */
 export interface RepairPlan {
-  readonly snapshot: (SnapshotInfo & { readonly from: NodeId }) | undefined;
+  readonly snapshot: (OfferedSnapshot & { readonly from: NodeId }) | undefined;
   readonly fetches: readonly Fetch[];
   readonly head: EntryPosition;
 }
@@ -218,7 +217,7 @@ class Logs {
   /** The spans that can be fetched, by term; the node's own ones first. */
   readonly #spans = new Map<number, Sourced<Span>[]>();
   /** The snapshots that can be fetched: the node's own ones first, and otherwise the newest first. */
-  readonly #snapshots: Sourced<SnapshotInfo>[] = [];
+  readonly #snapshots: Sourced<OfferedSnapshot>[] = [];
 
   constructor(
     private readonly id: NodeId,
@@ -288,7 +287,7 @@ class Logs {
   /** Walks from the head towards index 0, as far as each entry is identified and has a copy. */
   #planUpTo(head: EntryPosition): RepairPlan | undefined {
     const fetches: Fetch[] = [];
-    const bases: Sourced<SnapshotInfo>[] = [];
+    const bases: Sourced<OfferedSnapshot>[] = [];
     const endingAt = (snapshot: RepairPlan["snapshot"]): RepairPlan => {
       const first = (snapshot?.index ?? 0) + 1;
       const needed = fetches.filter(({ last }) => last >= first).reverse();

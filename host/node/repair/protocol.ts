@@ -6,11 +6,12 @@
 import { concat } from "../../base/bytes.js";
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
-import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
+import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
 import { LostRequestError } from "../../transport/requests/requester.js";
-import type { Inventory } from "./inventory.js";
+import type { Snapshots } from "../snapshot/snapshots.js";
+import type { Inventory, OfferedSnapshot } from "./inventory.js";
 import type { Fetch } from "./plan.js";
 
 /** The bytes that are read at a time. */
@@ -33,7 +34,10 @@ export type Request =
     }
   /** Release 0.2.0 asks for unverified bytes, and gets an empty list. */
   | { readonly get: "fragments"; readonly index: number }
-  | { readonly get: "snapshot"; readonly index: number; readonly offset: number; readonly isWitness: boolean };
+  | ({ readonly get: "snapshot"; readonly offset: number; readonly isWitness: boolean } & Pick<
+      OfferedSnapshot,
+      "edition" | "index"
+    >);
 
 /** A node's data as its peers see it. Each method throws if the node does not have what is asked for. */
 export interface Holdings {
@@ -57,12 +61,17 @@ export function decodeJson<T>(bytes: Uint8Array): T {
 /** @param hasTime whether another chunk may be read. The peer cannot tell a slow disk from a node that hangs */
 export async function respond(
   holdings: Holdings,
+  snapshots: Pick<Snapshots, "edition" | "isUnchanged">,
   bytes: Uint8Array,
   from: NodeId,
   hasTime: () => boolean,
 ): Promise<Uint8Array> {
   const request = decodeJson<Request & { readonly wanted?: number }>(bytes);
-  if (request.get === "inventory") return encodeJson(await holdings.inventory());
+  const { edition } = snapshots;
+  if (request.get === "inventory") {
+    const inventory = await holdings.inventory();
+    return encodeJson({ ...inventory, snapshots: inventory.snapshots.map((snapshot) => ({ ...snapshot, edition })) });
+  }
   if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
   const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
   if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a malformed request");
@@ -80,6 +89,8 @@ export async function respond(
     // The next request begins at the chunk that has failed.
     if (chunks.length === 0) throw error;
   }
+  if (request.get === "snapshot" && !snapshots.isUnchanged(request.index, request.edition ?? edition))
+    throw new Error(`snapshot ${request.index} was replaced`);
   return concat(chunks);
 }
 
@@ -156,9 +167,13 @@ export class RepairClient {
   }
 
   /** The chunks of a snapshot's image. */
-  async *snapshot(peer: NodeId, { bytes, index }: SnapshotInfo, isWitness: boolean): AsyncGenerator<Uint8Array> {
+  async *snapshot(
+    peer: NodeId,
+    { bytes, edition, index }: OfferedSnapshot,
+    isWitness: boolean,
+  ): AsyncGenerator<Uint8Array> {
     for (let offset = 0; offset < bytes; ) {
-      const chunk = await this.#fetch(peer, { get: "snapshot", index, offset, isWitness });
+      const chunk = await this.#fetch(peer, { get: "snapshot", index, edition, offset, isWitness });
       if (chunk.length === 0) throw new PeerRequestError("failed", `the snapshot of node ${peer} ends too early`);
       yield chunk;
       offset = isWitness ? bytes : offset + chunk.length;

@@ -16,6 +16,7 @@ import { DamageError, type HardState, StorageError } from "../../traits/storage.
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError } from "../../transport/requests/peer-requests.js";
 import type { NodeNotice } from "../options.js";
+import type { Snapshots } from "../snapshot/snapshots.js";
 import { contains, describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
 import { planRepair, type RepairPlan, type Verdict } from "./plan.js";
@@ -39,6 +40,7 @@ export interface StartupRepairOptions {
   readonly cause: DamageError;
   readonly salvage: Salvage;
   readonly store: SnapshotStore | undefined;
+  readonly snapshots: Pick<Snapshots, "replace">;
   /** The first members; none for a node that joined. */
   readonly initialMembers: readonly MemberInfo[];
   /** Whether no other node can reach this one, so that the repair waits for none. */
@@ -199,12 +201,12 @@ export class StartupRepair {
   }
 
   async #fetchSnapshot(snapshot: NonNullable<RepairPlan["snapshot"]>, witnesses: boolean): Promise<void> {
-    const { client, store } = this.#options;
+    const { client, snapshots, store } = this.#options;
     if (store === undefined) return;
     const writer = store.begin(snapshot);
     try {
       for await (const chunk of client.snapshot(snapshot.from, snapshot, witnesses)) await writer.write(chunk);
-      await writer.commit();
+      await snapshots.replace(writer, snapshot.index);
       this.#received.push(`the snapshot of index ${snapshot.index} from node ${snapshot.from}`);
     } catch (error) {
       await writer.abort();

@@ -71,6 +71,8 @@ export class SnapshotReceiver {
 
   /** Handles the core's effect that writes a chunk of a leader's snapshot. */
   write(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
+    // A new leader's snapshot of the same index may have other bytes, and would replace the one that is being loaded.
+    if (this.isFinishing(index)) return REFUSED;
     if (offset === 0) this.#begin(index, term);
     const transfer = this.#transfer;
     if (transfer === undefined || transfer.index !== index || transfer.offset !== offset || transfer.isWhole) {
@@ -81,7 +83,7 @@ export class SnapshotReceiver {
     transfer.offset += bytes.length;
     transfer.isWhole = last;
     const written = transfer.writer.write(bytes);
-    const done = last ? written.then(() => this.#finish(transfer)) : written;
+    const done = last ? this.#finish(transfer, written) : written;
     done.catch((error: unknown) => this.#failed(transfer, error));
     return TAKEN;
   }
@@ -113,9 +115,10 @@ export class SnapshotReceiver {
     if (transfer !== undefined && !transfer.isWhole) void transfer.writer.abort();
   }
 
-  async #finish(transfer: Transfer): Promise<void> {
+  async #finish(transfer: Transfer, written: Promise<void>): Promise<void> {
     this.#finishing.add(transfer);
     try {
+      await written;
       const { bytes } = await transfer.writer.commit();
       // One after the other: a state machine may have room for only one of them.
       const handOver = () => this.#handOver(transfer, bytes);

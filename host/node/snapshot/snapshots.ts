@@ -2,6 +2,8 @@
  * This node's snapshots: when to take one, which to keep, how followers and the leader exchange them, and how far the
  * log may be compacted. The newest two are kept, and the log back to the older one. If the newest turns out to be
  * damaged, the older one and its log contain the same data.
+ *
+ * Two snapshots of one index may have different bytes, and no reader may join pieces of both: see `replace`.
  */
 
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
@@ -82,6 +84,11 @@ export class Snapshots {
   #removals = Promise.resolve();
   /** The index of the node's own snapshot, while it is being written. */
   #writing: number | undefined;
+  /** The index of a stored snapshot whose bytes may change at any moment. */
+  #replacing: number | undefined;
+  #edition: number;
+  /** The last snapshot from which this node has sent a chunk, and the term in which it did. */
+  #sent = { index: 0, inTerm: 0 };
   #demands: Demand[] = [];
   #cancelExpiry: (() => void) | undefined;
   /** Resolves when the snapshot that is being taken is done with. */
@@ -99,6 +106,7 @@ export class Snapshots {
   constructor(context: NodeContext, options: SnapshotsOptions) {
     this.#context = context;
     this.#options = options;
+    this.#edition = context.core.plan.incarnation ?? 0;
     this.#schedule = new SnapshotSchedule(options.thresholds);
     const { machine, store } = options;
     this.#lacksMethod = store !== undefined && !takesSnapshots(machine);
@@ -128,6 +136,39 @@ export class Snapshots {
   /** Describes, for operators, a snapshot that is being taken, received or loaded; undefined if there is none. */
   get activity(): string | undefined {
     return this.#receiver?.activity ?? (this.#taking === undefined ? undefined : PREPARING);
+  }
+
+  /** A number that changes with each start, and whenever a stored snapshot has been replaced. */
+  get edition(): number {
+    return this.#edition;
+  }
+
+  /** Whether the snapshot of this index still has the bytes that it had in an edition. */
+  isUnchanged(index: number, edition = this.#edition): boolean {
+    return index !== this.#replacing && edition === this.#edition;
+  }
+
+  /**
+   * Commits a snapshot that takes the place of one of the same index, and makes the readers of that one start again.
+   * A peer's repair notices the new edition. A follower knows only the index, but drops its chunks in a new term.
+   */
+  async replace(writer: SnapshotWriter, index: number): Promise<SnapshotInfo> {
+    const { core } = this.#context;
+    let info: SnapshotInfo | undefined;
+    this.#replacing = index;
+    try {
+      info = await writer.commit();
+      return info;
+    } finally {
+      // A commit that fails may have replaced the file, too.
+      info ??= await this.#options.store?.info?.(index).catch(() => undefined);
+      if (this.#newest?.index === index) this.#newest = { ...this.#newest, ...info };
+      if (this.#untold?.index === index) this.#untold = { ...this.#untold, ...info };
+      this.#replacing = undefined;
+      this.#edition++;
+      if (this.#sent.index === index && this.#sent.inTerm === core.term)
+        this.#context.input(() => core.endTerm(this.#context.now()));
+    }
   }
 
   /** Like {@link demand}, but the snapshot is always written anew, and no older snapshot or entry is kept: they may be damaged. */
@@ -202,6 +243,8 @@ export class Snapshots {
     if (this.#taking !== undefined || (this.#demands.length === 0 && !this.#isDue())) return;
     const { core } = this.#context;
     if (!this.#options.applier.isAt(core.applied)) return;
+    // The log has caught up with a leader's snapshot, whose file must stay as it is until it is loaded.
+    if (this.#receiver?.isFinishing(core.applied) === true) return;
     this.#expireIfRemoved();
     // A snapshot begins with the configuration as of its index, and the current one has not been applied yet.
     if (core.configurationIndex > core.applied) return;
@@ -244,7 +287,11 @@ export class Snapshots {
     const { store } = this.#options;
     const newest = this.#newest;
     if (newest === undefined || store === undefined || newest.index !== index) return SnapshotResult.FAILED;
-    if (!witness) return readFrom(store, index, offset, into, this.#options.onDamage);
+    if (!witness) {
+      if (!this.isUnchanged(index)) return SnapshotResult.LATER;
+      this.#sent = { index, inTerm: this.#context.core.term };
+      return readFrom(store, index, offset, into, this.#options.onDamage);
+    }
     const piece = newest.configuration.subarray(offset, offset + into.length);
     into.set(piece);
     return piece.length;
@@ -364,7 +411,7 @@ export class Snapshots {
           if (!this.#context.running) throw new Error("the node was stopped");
         }
       }
-      info = await writer.commit();
+      info = await (this.kept.includes(index) ? this.replace(writer, index) : writer.commit());
     } catch (error) {
       this.#writing = undefined;
       await state.return?.();

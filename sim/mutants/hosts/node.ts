@@ -196,6 +196,14 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     tests: CRASH_TESTS,
   },
   {
+    name: "renewed-snapshot-continues-a-transfer",
+    rule: "A leader ends its term when it has replaced a snapshot from which it has sent a chunk.",
+    file: SNAPSHOTS,
+    text: "this.#sent.inTerm === core.term",
+    instead: "this.#sent.inTerm > core.term",
+    tests: ["tests/host/node/snapshot/renewals.test.ts"],
+  },
+  {
     name: "chunks-of-an-incoming-snapshot-mixed",
     rule: "A chunk is written only after the one before it.",
     file: "host/node/snapshot/receiver.ts",

@@ -62,5 +62,7 @@ test("a batch that is damaged on all nodes is reported as lost", async () => {
 test("a member of release 0.2.0 that asks for fragments gets an empty list", async () => {
   const unused = () => Promise.reject(new Error("no data is read"));
   const holdings: Holdings = { admits: () => true, inventory: unused, entries: unused, snapshot: unused };
-  expect(decodeJson(await respond(holdings, encodeJson({ get: "fragments", index: 8 }), 2, () => true))).toEqual([]);
+  const snapshots = { edition: 0, isUnchanged: () => true };
+  const request = encodeJson({ get: "fragments", index: 8 });
+  expect(decodeJson(await respond(holdings, snapshots, request, 2, () => true))).toEqual([]);
 });

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from "vitest";
 import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
-import { MemberRole, Role, StatusCode } from "../../../../host/core/abi.js";
+import { MemberRole, Role, SnapshotResult, StatusCode } from "../../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import type { NodeContext } from "../../../../host/node/context.js";
 import { StoppedError } from "../../../../host/node/errors.js";
@@ -115,21 +115,25 @@ describe.each([
     expect(notices).toHaveLength(1);
   });
 
-  it(`the ${other} of the same index stays: the log relies on it, as the newest and as the one before`, async () => {
-    for (const newer of [undefined, 9]) {
-      const { begin, core, notices, store } = made();
-      const end = await begin[failing]();
-      (await begin[other]())();
-      await until(() => core.snapshotIndex === 5);
-      if (newer !== undefined) {
-        core.applied = newer;
+  // The node takes no snapshot of an index whose arrival it is finishing.
+  it.runIf(failing === "own")(
+    `the ${other} of the same index stays: the log relies on it, as the newest and as the one before`,
+    async () => {
+      for (const newer of [undefined, 9]) {
+        const { begin, core, notices, store } = made();
+        const end = await begin[failing]();
         (await begin[other]())();
-        await until(() => core.snapshotIndex === newer);
+        await until(() => core.snapshotIndex === 5);
+        if (newer !== undefined) {
+          core.applied = newer;
+          (await begin[other]())();
+          await until(() => core.snapshotIndex === newer);
+        }
+        await fail(end, notices);
+        expect(await store.open()).toEqual(newer === undefined ? [5] : [newer, 5]);
       }
-      await fail(end, notices);
-      expect(await store.open()).toEqual(newer === undefined ? [5] : [newer, 5]);
-    }
-  });
+    },
+  );
 });
 
 it.each(["loaded", "overtaken by the log"])("a slow snapshot reports its progress until it is %s", async (end) => {
@@ -175,14 +179,35 @@ it("what could not be removed goes with the next that is not needed, once", asyn
   expect(await store.open()).toEqual([9, 7]);
 });
 
-it.each([
-  ["own", "arrival"],
-  ["arrival", "own"],
-  ["arrival", "arrival"],
-] as const)("a failed snapshot (%s) leaves one of its index that is not installed yet (%s)", async (failing, other) => {
+it("no snapshot replaces the leader's of the same index before that is loaded", async () => {
+  const { core, snapshots, store } = made();
+  snapshots.writeChunk(5, TERM, 0, CONFIGURATION, true);
+  expect(snapshots.writeChunk(5, TERM, 0, CONFIGURATION, true)).not.toBe(0);
+  const demanded = snapshots.demand();
+  snapshots.settle();
+  (await until(() => store.ends[0]))();
+  await until(() => core.snapshotIndex === 5);
+  snapshots.settle();
+  expect([(await demanded).bytes, store.ends.length]).toEqual([CONFIGURATION.length, 1]);
+});
+
+it("nobody reads a snapshot while it is replaced, and a commit that fails counts as a replacement", async () => {
+  const { begin, core, notices, snapshots, store } = made();
+  (await begin.arrival())();
+  await until(() => core.snapshotIndex === 5 && snapshots.isIdle);
+  const { edition } = snapshots;
+  snapshots.renew().catch(() => undefined);
+  const end = await begin.own();
+  expect(snapshots.readChunk(5, 0, new Uint8Array(8), false)).toBe(SnapshotResult.LATER);
+  end(new Error("the directory cannot be synced"));
+  await until(() => notices.length > 0);
+  expect([snapshots.isUnchanged(5, edition), snapshots.newest?.bytes]).toEqual([false, (await store.info(5)).bytes]);
+});
+
+it("a leader's snapshot that fails leaves an own one of its index that is not installed yet", async () => {
   const { begin, core, notices, store } = made();
-  const succeed = await begin[other]();
-  (await begin[failing]())(new Error("the disk is full"));
+  const succeed = await begin.own();
+  (await begin.arrival())(new Error("the disk is full"));
   await until(() => notices.length > 0);
   await new Promise(setImmediate);
   succeed();
