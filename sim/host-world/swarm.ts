@@ -19,6 +19,8 @@ const DISASTERS = 8;
 const DISASTER_FACTORS = [3, 10, 30];
 /** In one run in this many, members move to new addresses. */
 const MOVES = 6;
+/** In one run of nodes in this many, snapshots are renewed while they are sent. */
+const RENEWALS = 4;
 /** The multipliers that a run picks from for the rate of each fault. */
 const FACTORS = [0.3, 1, 1, 3, 10];
 const STEPS = { least: 4000, most: 40_000 } as const;
@@ -138,5 +140,6 @@ export function drawNodeSwarm(seed: number): Partial<HostSettings> {
   };
   if (random.oneIn(DISASTERS)) faults.set("disaster", pick(DISASTER_FACTORS));
   if (random.oneIn(MOVES)) faults.set("move", pick(FACTORS));
+  if (random.oneIn(RENEWALS)) faults.set("renewal", 1);
   return drawn;
 }

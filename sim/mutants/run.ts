@@ -25,7 +25,7 @@ import { figuresOf, lineOf, type Outcome, outcomeOf, summaryOf, tableOf } from "
 import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
 
 /** The default numbers of runs. They find nearly all that more runs would, in well under a minute. */
-const USUAL_RUNS: CheckRuns = { seeds: 250, worlds: 115 };
+const USUAL_RUNS: CheckRuns = { seeds: 250, worlds: 120 };
 
 /** A few runs before the contract, unless checks are named. They catch most mutants of the core before it starts. */
 const QUICK_RUNS: CheckRuns = { seeds: 25, worlds: 0 };

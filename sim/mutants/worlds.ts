@@ -43,6 +43,14 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
     snapshotEntries: 15,
     capacity: NOTHING_KEPT,
   },
+  // A snapshot after each entry, so that a renewal keeps its index.
+  renewals: {
+    faults: parseHostFaults("renewal:2,kill:3,membership:10"),
+    steps: 6000,
+    snapshotEntries: 1,
+    capacity: NOTHING_KEPT,
+    clients: 2,
+  },
   // A vote, and then a snapshot of a later term that is durable while that term is not.
   "late terms": {
     faults: parseHostFaults("slow:10,lost,power:10,blackout:3,partition:10,pause:5"),

@@ -75,8 +75,9 @@ export const SERVER_FAULTS = [
  * operator skips it. `split`: some replicas compute other values, and a resync mends them. `stall`: the handlers of one
  * durable replica take seconds. `bad-release`: a bundle has a faulty handler, and the operator turns it off.
  * `migration`: replicas get a new version whose migration fails, in its rehearsal or at its activation.
+ * `renewal`: see renewals.ts.
  */
-const OTHER_FAULTS = ["deploy", "emfile", "skip", "split", "stall", "bad-release", "migration"] as const;
+const OTHER_FAULTS = ["deploy", "emfile", "skip", "split", "stall", "bad-release", "migration", "renewal"] as const;
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, ...OTHER_FAULTS] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 

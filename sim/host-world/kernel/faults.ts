@@ -26,6 +26,8 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   drop: 10_000,
   duplicate: 10_000,
   delay: 10_000,
+  // Out of a million chunks of snapshots.
+  renewal: 200_000,
   // Weights.
   "bit-rot": 16,
   "scattered-rot": 10,

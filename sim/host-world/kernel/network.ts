@@ -4,7 +4,9 @@
  * messages.
  */
 
+import { Header } from "../../../host/core/abi.js";
 import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
+import { PacketType, PROBE_KIND, RequestKind } from "../../../host/transport/requests/format.js";
 import type { Digest } from "../../base/digest.js";
 import { describeMessage } from "../../base/messages.js";
 import { EventLabel, type EventQueue } from "./event-queue.js";
@@ -18,6 +20,13 @@ import type { Site } from "./script.js";
 const MIN_TIME = 50;
 const USUAL_TIME = 800;
 const MAX_DELAY = 3_000_000;
+const MAX_REPEAT_DELAY = 10_000_000;
+const FREQUENT_REQUESTS: readonly unknown[] = [
+  PROBE_KIND,
+  RequestKind.FORWARD,
+  RequestKind.PROGRAM,
+  RequestKind.DESCRIBE,
+];
 /** The sender learns of one undeliverable message in this many. */
 const HINTS = 3;
 const MICROSECONDS = 1000;
@@ -167,6 +176,20 @@ export class Network {
     this.#post(from, site, copy, more);
   }
 
+  /**
+   * Chance seldom repeats the very request for which that matters. So with the fault `duplicate`, this delivers each
+   * rare peer request again much later, even if either side has restarted by then.
+   */
+  repeatIfRare(from: Incarnation, to: NodeId, bytes: Uint8Array, isReachable = () => true): void {
+    const { faults, queue, random } = this;
+    const isRare = bytes[Header.kind] === PacketType.REQUEST && !FREQUENT_REQUESTS.includes(bytes[Header.flags]);
+    if (!isRare || !faults.has("duplicate")) return;
+    const copy = bytes.slice();
+    queue.at(queue.now + random.below(MAX_REPEAT_DELAY), EventLabel.MESSAGE, to, () => {
+      if (faults.on && !this.isCut(from.id, to) && isReachable()) this.#post(from, { node: from.id, to }, copy);
+    });
+  }
+
   #post(from: Incarnation, site: Site & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
     const { queue } = this;
     const { to } = site;
@@ -238,6 +261,7 @@ export class SimTransport implements Transport {
     private readonly incarnation: Incarnation,
     /** Receives every message that is delivered to the node. */
     private readonly onMessage: (bytes: Uint8Array) => void,
+    private readonly onSent?: (to: NodeId, bytes: Uint8Array) => void,
   ) {}
 
   async start(events: TransportEvents): Promise<void> {
@@ -259,7 +283,9 @@ export class SimTransport implements Transport {
   send(to: NodeId, bytes: Uint8Array): void {
     if (!this.incarnation.alive) return;
     const isKnown = this.#peers.get(to) === this.network.addressOf(to) || this.network.hasMet(this.incarnation, to);
-    if (isKnown) this.network.carry(this.incarnation, to, bytes);
+    if (!isKnown) return;
+    this.network.carry(this.incarnation, to, bytes);
+    this.onSent?.(to, bytes);
   }
 
   async stop(): Promise<void> {

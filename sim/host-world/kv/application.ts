@@ -44,6 +44,7 @@ export class KvApplication implements Application, KvContext {
     const inner = sabotage.machine?.(kv) ?? kv;
     const Machine = inner.isLarge === true ? LargeCheckedKvMachine : CheckedKvMachine;
     const machine = new Machine(options.id, inner, log, this.keys, () => incarnation.alive);
+    if (this.world.settings.faults.has("renewal")) machine.padsWith = this.world.fork();
     const node = new RaftNode<KvResult>({ ...options, machine, comparedState: () => inner.snapshot() });
     this.#processes.set(node, { node, machine, seen: 0 });
     return { node, machine, start: () => node.start(), stop: () => node.stop(), stateDigest: () => inner.digest() };

@@ -15,11 +15,12 @@ import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal
 import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
+import { drawPadding, renewWhileSending } from "../kernel/renewals.js";
+import type { World } from "../kernel/world.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import { before } from "./before.js";
 import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
-import { repeatRareRequests } from "./late-requests.js";
 import {
   type Drift,
   digestOf,
@@ -47,7 +48,7 @@ const SKEW_MS = 150;
 /** Says what has yet to happen when faults have stopped; undefined if nothing. */
 export type Goal = () => string | undefined;
 
-export interface LedgerContext extends DefectContext, DialContext {
+export interface LedgerContext extends DefectContext, DialContext, Pick<World, "fork"> {
   readonly core: CoreModule;
   readonly hosts: readonly LedgerHost[];
   readonly members: readonly LedgerHost[];
@@ -210,10 +211,7 @@ export class LedgerHost extends ReplicaHost {
     const violate = (deed: string) => isAlive() && world.violate("decisions", `member ${id} ${deed}`);
     return {
       machine: this.#machine,
-      watcher: new Steps(world.aims.at(this), violate, (replica) => {
-        world.invariants.watch(this, replica, isAlive);
-        repeatRareRequests(world, replica);
-      }),
+      watcher: new Steps(world.aims.at(this), violate, (replica) => world.invariants.watch(this, replica, isAlive)),
       observer: {
         replaced: (index, state) => {
           try {
@@ -257,7 +255,8 @@ export class LedgerHost extends ReplicaHost {
     const isEdited = (index: number) => index === this.#editedIndex;
     const program = { ...code, ...traits, drifts: this.drifts, isEdited, onMigrated };
     const wait = () => (traits.storeMs > 0 && isAlive() ? this.sleep(traits.storeMs) : undefined);
-    const disk = { file: this.#file, isAlive, wait };
+    const padding = settings.faults.has("renewal") ? () => drawPadding(this.world.random) : undefined;
+    const disk = { file: this.#file, isAlive, wait, padding };
     const own = () => (settings.replicas.isDurable ? durableLedger(program, disk) : plainLedger(program));
     const [machine, bundle] = [driver === undefined ? own() : sqliteLedger(program, driver), digestOf(code)];
     const bundled = bundle === undefined ? machine : { ...machine, bundle };
@@ -306,6 +305,12 @@ export class LedgerHost extends ReplicaHost {
       await world.aims.at(this).pass("the backup before a resync");
       return { ...position, bytes };
     };
+    const transport = new DiallingTransport(world, incarnation, address, parts.record, this.oracle);
+    before(
+      transport,
+      "send",
+      renewWhileSending(world, incarnation, () => this.replica?.node),
+    );
     return {
       ...parts,
       ...this.#parts,
@@ -318,7 +323,7 @@ export class LedgerHost extends ReplicaHost {
       maxPending: MAX_PENDING,
       core: world.core,
       members: listed ?? [{ id, address }],
-      transport: new DiallingTransport(world, incarnation, address, parts.record, this.oracle),
+      transport,
       wrapNodeOptions: (options) => {
         this.storedAt = options.appliedIndex ?? 0;
         // At a start, the member loads its own snapshot before it knows a leader.

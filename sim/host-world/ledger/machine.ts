@@ -6,6 +6,7 @@ import { defineDurableMachine } from "../../../host/machine/durable.js";
 import type { CommandContext, Machine, MaybePromise, QueryContext } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
+import { withoutPadding } from "../kernel/renewals.js";
 
 /** The error of the timer's command `mark` if it runs before its time, or after it was cancelled. */
 export const NOT_DUE = "the timer is not due";
@@ -198,10 +199,12 @@ export interface LedgerDisk {
   isAlive(): boolean;
   /** Takes the time of one call of the disk, if any. */
   wait(): Promise<void> | undefined;
+  /** If set, draws the bytes that each snapshot begins with. */
+  readonly padding?: (() => Uint8Array) | undefined;
 }
 
 export function durableLedger(program: LedgerProgram, disk: LedgerDisk): Machine {
-  const { file, isAlive, wait } = disk;
+  const { file, isAlive, padding, wait } = disk;
   const copyOf = (store: LedgerFile) => ({ ...store, items: [...store.items], mail: [...store.mail] });
   const save = (store: LedgerFile) => isAlive() && Object.assign(file, copyOf(store));
   return defineDurableMachine({
@@ -219,12 +222,15 @@ export function durableLedger(program: LedgerProgram, disk: LedgerDisk): Machine
     async *snapshot(store: LedgerFile, resume) {
       const bytes = encodeData(store);
       resume();
+      if (padding !== undefined) yield padding();
       for (let at = 0; at < bytes.length; at += PIECE_BYTES, await wait()) yield bytes.subarray(at, at + PIECE_BYTES);
     },
     async restore(store: LedgerFile, snapshot) {
       const pieces: Uint8Array[] = [];
       for await (const piece of snapshot) pieces.push(piece);
-      save(Object.assign(store, decodeData(concat(pieces))));
+      const bytes = padding === undefined ? concat(pieces) : withoutPadding(concat(pieces));
+      if (bytes === undefined) throw new Error("the snapshot is a mixture of two");
+      save(Object.assign(store, decodeData(bytes)));
     },
   }) as Machine;
 }

@@ -68,6 +68,8 @@ const AIMED: readonly HostFault[] = [
   ...(["migration", "membership", "split", "bad-release", "migration", "deploy"] as const),
   ...(["migration", "membership", "split", "bad-release", "skip", "deploy", "disaster"] as const),
 ];
+/** In one run in this many, snapshots are renewed while they are sent. */
+const RENEWALS = 3;
 /** Mixed into the seed, so that the settings get other random numbers than the world itself. */
 const SALT = 0x1ed6e745;
 
@@ -83,6 +85,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   // Only a deployment adopts bundles.
   const bundles = wanted && (faults.has("deploy") ? wanted : "founded");
   if (bundles === undefined) faults.delete("bad-release");
+  if (seed % RENEWALS === 0) faults.set("renewal", 1);
   return {
     seed,
     faults,

@@ -49,8 +49,18 @@ export class DiallingTransport implements Transport {
     const { incarnation, world } = this;
     if (!this.isOpen) return;
     const problem = this.#connect(to);
-    if (problem === undefined) world.network.carry(incarnation, to, bytes);
-    else incarnation.at(world.queue.now + 1, EventLabel.HINT, () => this.#events?.unreachable(to, problem));
+    if (problem !== undefined) {
+      incarnation.at(world.queue.now + 1, EventLabel.HINT, () => this.#events?.unreachable(to, problem));
+      return;
+    }
+    world.network.carry(incarnation, to, bytes);
+    const { address, record } = this.#connections.get(to) as DiallingTransport;
+    const { identity } = record;
+    const isReachable = () => {
+      const listener = world.listeners.get(address);
+      return listener?.isOpen === true && listener.oracle === this.oracle && listener.record.identity === identity;
+    };
+    world.network.repeatIfRare(incarnation, to, bytes, isReachable);
   }
 
   async stop(): Promise<void> {

@@ -3,11 +3,15 @@
 import { createHash } from "node:crypto";
 import { isBytes } from "../../../host/base/checks.js";
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../../../host/traits/machine.js";
+import { drawPadding, withoutPadding } from "../kernel/renewals.js";
+import type { Rng } from "../kernel/rng.js";
 import type { AppliedLog } from "./applied-log.js";
 
 export type CheckableMachine<Result> = Required<StateMachine<Result>> & Partial<AppliesInSteps<Result>>;
 
 export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSteps<Result> {
+  /** If set, each snapshot begins with a padding that is drawn from it. */
+  padsWith: Rng | undefined;
   /** The possible indexes of the last command applied. After a restore, there may be several. */
   #behind: ReadonlySet<number> = new Set([0]);
   /** The command that is being applied, and is not complete yet. */
@@ -63,6 +67,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
     this.#takes = true;
     const state = this.inner.snapshot();
     const pieces = isBytes(state) ? [state] : [...state];
+    if (this.padsWith !== undefined) pieces.unshift(drawPadding(this.padsWith));
     const hash = createHash("sha256");
     for (const piece of pieces) hash.update(piece);
     if (this.isAlive()) this.applications.saved(hash.digest("hex"), this.last);
@@ -72,7 +77,7 @@ export class CheckedMachine<Result> implements StateMachine<Result>, AppliesInSt
   restore(snapshot: Uint8Array): void {
     const digest = createHash("sha256").update(snapshot).digest("hex");
     if (this.isAlive()) this.#behind = this.applications.restored(this.node, digest);
-    this.inner.restore(snapshot);
+    this.inner.restore((this.padsWith && withoutPadding(snapshot)) ?? snapshot);
     this.changed();
   }
 

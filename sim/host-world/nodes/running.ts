@@ -14,6 +14,7 @@ import type { Finding } from "../disk/log-record.js";
 import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { SimTransport } from "../kernel/network.js";
+import { renewWhileSending } from "../kernel/renewals.js";
 import { Contacts } from "./contacts.js";
 import type { DiskState, NodeContext, ProcessParts, Running } from "./context.js";
 
@@ -54,8 +55,10 @@ function makeTransport(
   { generation, votes }: DiskState,
   incarnation: Incarnation,
   contacts: Contacts,
+  node: () => Running["node"],
 ) {
-  return new SimTransport(world.network, incarnation, (message) => {
+  const mayRenew = renewWhileSending(world, incarnation, node);
+  const onMessage = (message: Uint8Array) => {
     if (isPacket(message)) return;
     if (clusterOf(message) !== generation.cluster) {
       world.probe("messages of another cluster");
@@ -63,6 +66,10 @@ function makeTransport(
     }
     votes.heard(message);
     contacts.heard(message, world.queue.now);
+  };
+  return new SimTransport(world.network, incarnation, onMessage, (to, message) => {
+    world.network.repeatIfRare(incarnation, to, message);
+    mayRenew(to, message);
   });
 }
 
@@ -95,7 +102,7 @@ export function makeRunning(world: NodeContext, disk: DiskState, events: Running
     id,
     members: initialMembers,
     joins,
-    transport: makeTransport(world, disk, incarnation, contacts),
+    transport: makeTransport(world, disk, incarnation, contacts, () => running.node),
     storage: new CheckedStorage(wal, {
       record: log,
       votes,
