@@ -5,7 +5,7 @@ import type { CoreModule } from "../../../host/core/module.js";
 import type { RaftNode, RaftNodeOptions } from "../../../host/node/raft-node.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { SnapshotRecord } from "../disk/checked-snapshots.js";
-import type { LogRecord } from "../disk/log-record.js";
+import type { LogRecord, LogView } from "../disk/log-record.js";
 import type { Volume } from "../disk/volume.js";
 import type { Votes } from "../disk/votes.js";
 import type { ChaosOperator, ChaosTarget, Ending } from "../kernel/chaos.js";
@@ -109,6 +109,8 @@ export interface SimulatedHost extends DiskState, Omit<ChaosTarget, "volume"> {
   retire(): void;
   /** Stops this host's faults: cancels planned ends of the process, and repairs the disk. */
   spare(): void;
+  /** Checks a repaired log against the log before it. Returns the loss, or undefined if none matters. */
+  checkRepair(before: LogView, after: LogView): string | undefined;
 }
 
 type Kernel = Pick<

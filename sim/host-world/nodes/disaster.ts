@@ -273,8 +273,10 @@ export class Disaster {
       votes,
       process: incarnation,
       starts: () => true,
-      found: ({ detail, kind }) => {
-        if (kind !== "whole") world.violate("durability", `recovery of node ${id}: ${detail}`);
+      found: ({ detail, kind, repair }) => {
+        // The disaster may have come between a repair and the node's next look at its log.
+        const isSound = repair !== undefined && host.checkRepair(repair.before, repair.after) === undefined;
+        if (kind !== "whole" && !isSound) world.violate("durability", `recovery of node ${id}: ${detail}`);
       },
       adopted: () => {
         this.#found = { last: log.last, termAt: log.terms() };

@@ -196,8 +196,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     if (kind === "repaired" && this.#running?.isUp === true) this.world.probe("repairs while running");
   }
 
-  /** Checks a repaired log against the log before it. Returns the loss, or undefined if none matters. */
-  #checkRepair(before: LogView, after: LogView): string | undefined {
+  checkRepair(before: LogView, after: LogView): string | undefined {
     if (after.term < before.term) return `its term fell from ${before.term} to ${after.term}`;
     const [had, has] = [before, after].map((log) =>
       this.generation.applications.firstLost((index) => log.termAt(index)),
@@ -225,7 +224,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
   #found({ detail, kind, repair }: Finding): void {
     if (kind === "whole") return;
     const { world, volume } = this;
-    const lack = repair === undefined ? undefined : this.#checkRepair(repair.before, repair.after);
+    const lack = repair === undefined ? undefined : this.checkRepair(repair.before, repair.after);
     if (repair !== undefined && lack === undefined) return;
     const what = `node ${this.id}: ${lack === undefined ? "" : `after a repair, ${lack}; `}${detail}`;
     if (!this.#isDamaged) {

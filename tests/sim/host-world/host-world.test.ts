@@ -16,6 +16,7 @@ import { NodeWorld } from "../../../sim/host-world/nodes/node-world.js";
 import { createWorld } from "../../../sim/host-world/run.js";
 import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSettings } from "../../../sim/host-world/settings.js";
+import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { byExtent, longTest } from "../../support/extent.js";
 import { withFiles, withMachine } from "./sabotage.js";
 
@@ -62,6 +63,12 @@ describe("a run", () => {
       expect(result.recovery).not.toBeNull();
     },
   );
+
+  longTest("accepts a log that was repaired just before a disaster", async () => {
+    const { detail, faults } = await runHostWorld(SWARMS.all(7200062));
+    expect(detail).toBeNull();
+    expect(faults.disaster).toBeGreaterThan(0);
+  });
 
   longTest("gives a node time to remove more than a thousand segments", async () => {
     const settings = drawNodeSwarm(8300269);
