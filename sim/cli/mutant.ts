@@ -1,6 +1,6 @@
 /** `metalraft sim --mutant` and `--situation`: they compile the core without one rule, and show a run that then fails. They need a checkout. */
 
-import { copyFileSync, existsSync, mkdirSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../host/base/text.js";
 import { packageDirectory, say, tell, UsageError } from "../../host/cli/process/output.js";
@@ -80,8 +80,9 @@ export async function showSituation(name: string): Promise<void> {
 async function compileUnlessEdited(name: string, directory: string): Promise<string | undefined> {
   const { rootOfSources } = await import("../mutants/root.js");
   const { PatchError } = await import("../mutants/mutant.js");
-  const evidence = `docs/evidence/mutants-${new V8Core().sha256.slice(0, 12)}.md`;
-  if (!existsSync(join(rootOfSources(), evidence))) return undefined;
+  // The index of the evidence always names the project's own core.
+  const index = readFileSync(join(rootOfSources(), "docs/evidence/README.md"), "utf8");
+  if (!index.includes(new V8Core().sha256.slice(0, 12))) return undefined;
   try {
     return await compileMutant(name, directory);
   } catch (error) {

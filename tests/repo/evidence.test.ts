@@ -30,6 +30,10 @@ describe("the evidence", () => {
   const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
   const core = provenCore(read("CHANGELOG.md"), read(`${DIRECTORY}/README.md`));
 
+  it("has an index that names the built core", () => {
+    expect(read(`${DIRECTORY}/README.md`), HINT).toContain(builtCore().slice(0, 12));
+  });
+
   it("of a previous core never counts for a release", () => {
     const index = `These reports are of the previous core, \`${"0".repeat(64)}\`.`;
     expect(provenCore("## Unreleased\n", index)).toBe("0".repeat(64));
