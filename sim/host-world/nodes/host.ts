@@ -148,7 +148,10 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
     this.applied = Math.max(this.applied, running.instance.u64(handle + NodeLayout.applied));
     if (running.isUp && running.instance.u32(handle + NodeLayout.role) === Role.LEADER) {
       const term = running.instance.u64(handle + NodeLayout.term);
-      this.world.leads(this.id, term, this.generation);
+      // A sole voter leads before its term is durable. Nobody sees that term, so after a crash another may lead in it.
+      const durable = running.instance.u64(handle + NodeLayout.durable);
+      const isSeen = durable >= running.instance.u64(handle + NodeLayout.soleVoteIndex);
+      if (isSeen) this.world.leads(this.id, term, this.generation);
       const configuration = running.instance.u64(handle + NodeLayout.configurationIndex);
       running.contacts.leads(term, configuration, this.world.queue.now);
     }

@@ -70,6 +70,10 @@ describe("a run", () => {
     expect(faults.disaster).toBeGreaterThan(0);
   });
 
+  longTest("lets another node lead in a term that a sole voter has lost before it was durable", async () => {
+    expect((await runHostWorld(SWARMS.all(146100246))).detail).toBeNull();
+  });
+
   longTest("gives a node time to remove more than a thousand segments", async () => {
     const settings = drawNodeSwarm(8300269);
     expect(settings).toMatchObject({ segmentBytes: 256, snapshotEntries: 0 });
