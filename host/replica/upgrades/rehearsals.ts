@@ -192,7 +192,8 @@ export class Rehearsals {
   async #migrate(version: number): Promise<Verdict> {
     const { id, interpreter, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
-    if (this.hasPassed(version)) return "passed";
+    // A late request for a version that is active by now must not replace the result for the next one.
+    if (this.hasPassed(version) || version === versions.version) return "passed";
     if (this.isBackingOff) return "failed";
     if (this.#interruptsStream && this.#state.name === "failed") this.#patience *= 2;
     const begun = runtime.now();
