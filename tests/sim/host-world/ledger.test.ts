@@ -114,6 +114,8 @@ describe("a world of replicas", () => {
     ["a second resync is ordered while a member copies for the first", 731201396],
     ["a single member is killed during its restore", 731201404],
     ["the first requests of two transfers arrive again, much later", 731201988],
+    ["a request to rehearse the active version arrives late", 146400193],
+    ["a power failure makes the source of a resync forget a disputed command", 146400149],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });

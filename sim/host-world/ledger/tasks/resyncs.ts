@@ -7,6 +7,7 @@ import type { Task } from "./task.js";
 
 /** The ms that a request may take, and for which the operator looks for a moment to compare the members. */
 const REQUEST_MS = 2000;
+const FORGOTTEN: Limit = "one member has run a command, and forgets it after the others have skipped it";
 
 interface Plan {
   /** The member from which the first resync copies the state. */
@@ -31,6 +32,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   let limit = (): Limit | undefined =>
     isBlind && plan.isSilent?.() ? "durable members without a digest come to have different data" : undefined;
   let { keeps = false } = plan;
+  const toldBefore = plan.source?.told.length;
   for (let round = 0; ; round++) {
     const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
     if (areEqual && (round > 0 || plan.mayBeOver)) break;
@@ -51,7 +53,10 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
     const isLeaving = world.hosts.some(({ state }) => state === "leaving");
     return !isLeaving && world.members.every(isCalm) && oracle.areEqual(world.members);
   });
-  oracle.settle(task.pickMember().view as View, !keeps);
+  // A power failure can still make the source forget its command after the resync was ordered.
+  const hasForgotten = mayLoseWrites(world.settings) && plan.source?.told.slice(toldBefore).includes("command-skipped");
+  if (keeps && hasForgotten === true) oracle.meet(FORGOTTEN);
+  oracle.settle(task.pickMember().view as View, !keeps || hasForgotten === true);
 }
 
 /** Settles a skip. If some members have finished the command that others skip, the operator keeps or drops it. */
@@ -71,8 +76,7 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
     if (host.told.slice(told).includes("state-needed"))
       world.violate("kept or given up", `member ${host.id} has dropped the command at index ${index} by itself`);
   }
-  if (finisher === undefined)
-    oracle.meet("one member has run a command, and forgets it after the others have skipped it");
+  if (finisher === undefined) oracle.meet(FORGOTTEN);
   const keeps = finisher !== undefined && random.oneIn(2);
   const source = keeps ? finisher : world.members.find((host) => host.hasJoined && !finishers().includes(host));
   // Only the finisher's record of its outcomes shows that a skip is the cause.
