@@ -9,8 +9,8 @@
  * checksum of all pieces so far, which the receiver verifies before its store gets them.
  */
 
-import { crc32c } from "../../base/crc32c.js";
 import { describeError } from "../../base/fs-errors.js";
+import { portableCrc32c } from "../../base/portable-crc32c.js";
 import { repeat, sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
@@ -140,7 +140,8 @@ export class StateTransfer {
       askedAt = runtime.now();
       const request = { transfer, piece, index, wantsBatch: true, wantsChecksum: true };
       const { checksum, response } = await this.#fetch(peer, request, report);
-      for (const each of typeof response === "string" ? [] : [response].flat()) received = crc32c(each, received);
+      for (const each of typeof response === "string" ? [] : [response].flat())
+        received = portableCrc32c(each, received);
       return (checksum ?? received) === received ? response : "later";
     };
     let failure: Response | undefined;
@@ -274,7 +275,7 @@ async function* cut(stream: AsyncIterable<Uint8Array>, sent: Outgoing["sent"]): 
   for await (const whole of stream) {
     for (let at = 0; at < whole.length; at += PIECE_BYTES) {
       const piece = whole.subarray(at, at + PIECE_BYTES);
-      sent.checksum = crc32c(piece, sent.checksum);
+      sent.checksum = portableCrc32c(piece, sent.checksum);
       yield piece;
     }
   }
