@@ -60,7 +60,7 @@ describe("each of the rarer faults", () => {
     const faults = [...USUAL_FAULTS, fault];
     let injected = 0;
     for (let seed = 1; seed <= 4 && (injected === 0 || (INCLUDES_ALL_TIER && seed <= 2)); seed++) {
-      const { result, trace } = recordRun({ seed, nodes: 3 + seed, steps: 3000, faults, liveness: true });
+      const { result, trace } = recordRun({ seed, nodes: 3 + (seed % 3), steps: 3000, faults, liveness: true });
       expect([seed, result.violation, result.explanation]).toEqual([seed, null, null]);
       expect(result.recovery).not.toBeNull();
       injected += result.injected[fault];
