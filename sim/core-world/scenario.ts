@@ -94,6 +94,7 @@ export class Scenario {
     this.world.tap = (step) => {
       this.#assumptions?.step(step);
       this.#drawing.step(step);
+      if (step.do === "TIMER" && step.timer === TimerKind.HEARTBEAT) this.#contact.catchUp(this.node(step.node));
     };
   }
 
@@ -149,12 +150,7 @@ export class Scenario {
     const node = this.node(id);
     if (node.deadlines[TimerKind[timer]] === UNARMED)
       throw new Error(`node ${id} has no ${timer.toLowerCase()} timer running: it is ${this.describe(id)}`);
-    this.#fireArmed(node, TimerKind[timer]);
-  }
-
-  #fireArmed(node: SimNode, kind: TimerKind): void {
-    if (kind === TimerKind.HEARTBEAT) this.#contact.catchUp(node);
-    this.world.fire(node, kind);
+    this.world.fire(node, TimerKind[timer]);
   }
 
   // What happens.
@@ -550,7 +546,7 @@ export class Scenario {
         for (const kind of [TimerKind.ELECTION, TimerKind.HEARTBEAT]) {
           const deadline = node.deadlines[kind] ?? UNARMED;
           const due = deadline !== UNARMED && deadline <= node.clock;
-          if (due && node.isUp && !paused.includes(node.id)) this.#fireArmed(node, kind);
+          if (due && node.isUp && !paused.includes(node.id)) this.world.fire(node, kind);
         }
       }
       if (this.bandwidth === Number.POSITIVE_INFINITY && this.latency === 0) this.deliverAll();

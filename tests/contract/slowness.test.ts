@@ -31,6 +31,13 @@ describe.each(cores)("slowness on $name", ({ make }) => {
     w.deliver(leader, 2);
   }
 
+  /** Node 1 stalls, and then gets a single heartbeat timer, whereas a scenario's own step would make up for the rest. */
+  function stall(w: Scenario): void {
+    w.advance(1, 3 * TIMEOUT);
+    w.node(1).timer(TimerKind.HEARTBEAT);
+    w.world.flush(w.node(1));
+  }
+
   it("a follower with a slow disk sends a receipt, which commits nothing", () => {
     const w = writing();
     expect(w.inFlight(2, 1)).toEqual([]);
@@ -134,8 +141,7 @@ describe.each(cores)("slowness on $name", ({ make }) => {
     w.isolate(1);
     let timers = 0;
     for (; w.node(1).leads && timers < TIMEOUT; timers++) {
-      w.advance(1, 3 * TIMEOUT);
-      w.world.fire(w.node(1), TimerKind.HEARTBEAT);
+      stall(w);
     }
     expect(timers).toBe(TIMEOUT / HEARTBEAT);
   });
@@ -144,8 +150,7 @@ describe.each(cores)("slowness on $name", ({ make }) => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     for (let i = 0; i < TIMEOUT; i++) {
-      w.advance(1, 3 * TIMEOUT);
-      w.world.fire(w.node(1), TimerKind.HEARTBEAT);
+      stall(w);
       w.deliverAll();
     }
     expect(w.describe(1)).toBe("LEADER t1 commit=1");
