@@ -1,8 +1,9 @@
 /** `metalraft sim --mutant` and `--situation`: they compile the core without one rule, and show a run that then fails. They need a checkout. */
 
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../host/base/text.js";
+import { readTextFile } from "../../host/base/text-file.js";
 import { packageDirectory, say, tell, UsageError } from "../../host/cli/process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { coreSimulator } from "../campaign/core-simulator.js";
@@ -81,7 +82,7 @@ async function compileUnlessEdited(name: string, directory: string): Promise<str
   const { rootOfSources } = await import("../mutants/root.js");
   const { PatchError } = await import("../mutants/mutant.js");
   // The index of the evidence always names the project's own core.
-  const index = readFileSync(join(rootOfSources(), "docs/evidence/README.md"), "utf8");
+  const index = readTextFile(join(rootOfSources(), "docs/evidence/README.md"));
   if (!index.includes(new V8Core().sha256.slice(0, 12))) return undefined;
   try {
     return await compileMutant(name, directory);
