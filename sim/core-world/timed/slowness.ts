@@ -40,7 +40,10 @@ function slowCluster(slowDown: Slowdown): Experiment {
     timeline.steady.clear();
     timeline.crash(leader);
     const { last } = leader.disk.written;
-    timeline.until("a new leader commits", FAILOVER_TIMEOUTS, () => world.committed > last);
+    // The new majority may need a follower that the old one has left behind.
+    const backlog = (last - Math.min(...world.nodes.map(({ disk }) => disk.written.last))) * size;
+    const timeouts = FAILOVER_TIMEOUTS + Math.ceil(backlog / allowed / timeout);
+    timeline.until("a new leader commits", timeouts, () => world.committed > last);
   };
 }
 

@@ -28,6 +28,7 @@ describe("timed runs", () => {
     { seed: 122262799, what: "a lost chunk to a needed follower" },
     { seed: 35614795, what: "a chunk that arrives with a later heartbeat" },
     { seed: 122263962, what: "a slow disk under full load" },
+    { seed: 99179542, what: "a failover that needs a stalled follower with a long backlog" },
     { seed: 1764, what: "a follower that gets entries and cannot answer" },
   ])("seed $seed has $what, and meets no limit", ({ seed }) => {
     expect(runTimed(seed, core)).toMatchObject({ violation: null, limit: null });
