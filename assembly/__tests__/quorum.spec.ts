@@ -191,8 +191,8 @@ describe("a full quorum", () => {
         const witness = random.below(3) == 0;
         if (witness) peer.roles |= MemberRole.WITNESS;
         // The plan's election timeout is 100 ms.
-        peer.lastAck = i == 0 ? 0 : 49 + random.below(2);
-        if (!witness && (i == 0 || peer.lastAck == 50)) counted |= 1 << i;
+        peer.lastStored = i == 0 ? 0 : 49 + random.below(2);
+        if (!witness && (i == 0 || peer.lastStored == 50)) counted |= 1 << i;
       }
       assert(fullQuorumActive(n) == quorumOf(n, counted));
       if (fullQuorumActive(n)) full++;

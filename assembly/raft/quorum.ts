@@ -20,7 +20,7 @@ namespace Question {
   /** Was there contact at this time or later? */
   // @ts-ignore: decorator
   @inline export const IN_CONTACT: u32 = 2;
-  /** Was there contact at this time or later, and does it keep payloads? */
+  /** Does it keep payloads, and has its disk kept up with a message that was sent at this time or later? */
   // @ts-ignore: decorator
   @inline export const FULL: u32 = 3;
   /** Was the vote granted? */
@@ -60,8 +60,8 @@ function valueOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
   if (question == Question.GRANTED) return u64(peer.vote == Vote.GRANTED);
   if (question == Question.NOT_DENIED) return u64(peer.vote != Vote.DENIED);
   if (question == Question.ACKNOWLEDGED) return u64(isSelf | (peer.leaseBase >= since));
-  const full = (question == Question.IN_CONTACT) | ((peer.roles & MemberRole.WITNESS) == 0);
-  return u64(full & (isSelf | (peer.lastAck >= since)));
+  if (question == Question.IN_CONTACT) return u64(isSelf | (peer.lastAck >= since));
+  return u64(((peer.roles & MemberRole.WITNESS) == 0) & (isSelf | (peer.lastStored >= since)));
 }
 
 /**
@@ -152,7 +152,10 @@ export function isInContact(n: Node, peer: Peer): bool {
   return heard | (n.quiescence != Quiescence.AWAKE) | (peer.id == planOf(n).id);
 }
 
-/** Whether the full members that were heard from within an election timeout are a quorum. */
+/**
+ * Whether the full members that are at most an election timeout behind are a quorum. Contact is not enough: receipts
+ * and late replies would keep a witness from standing in for a slow member.
+ */
 export function fullQuorumActive(n: Node): bool {
   return quorumAgrees(n, Question.FULL, contactLimit(n));
 }

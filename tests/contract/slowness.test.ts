@@ -7,6 +7,7 @@ import { CAPACITY, Scenario, type ScenarioOptions } from "./support/scenario.js"
 
 const { electionTimeout: TIMEOUT, heartbeat: HEARTBEAT } = CAPACITY;
 const { VOTER, WITNESS } = MemberRole;
+const WITH_WITNESS = [{ id: 1 }, { id: 2 }, { id: 3, roles: VOTER | WITNESS }];
 const RECEIPT = "2 -> 1 APPENDED t1 match=0";
 /** A plan whose window is far larger than a backlog of 128 KiB, and commands of which three exceed that. */
 const ROOMY = { windowBytes: 1 << 20, maxMessage: 1 << 16, inflightBytes: 1 << 16, uncommittedBytes: 1 << 19 };
@@ -122,16 +123,38 @@ describe.each(cores)("slowness on $name", ({ make }) => {
     expect(w.state(2).last - 1).toBe(most);
   });
 
-  it("a full member beside a witness sends receipts only until a sync is overdue, so that the witness can stand in", () => {
-    const w = writing({ members: [{ id: 1 }, { id: 2 }, { id: 3, roles: VOTER | WITNESS }] });
-    beat(w);
-    expect(w.inFlight(2, 1)).toEqual([]);
-    // That sync took one heartbeat interval.
+  it("a witness stands in for a full member whose receipts flow, but whose disk is an election timeout behind", () => {
+    const w = writing({ members: WITH_WITNESS });
+    // A sync that was slow before must not make a difference.
+    w.advance(2, TIMEOUT);
+    w.deliverAmong(1, 2);
+    w.durable(2);
+    w.heal();
     w.deliverAll();
     w.propose(1, "y");
+    w.durable(1);
+    for (let ms = 0; ms <= TIMEOUT; ms += HEARTBEAT) {
+      expect(w.state(3).last).toBe(2);
+      beat(w);
+      expect(w.inFlight(2, 1)).toContain(RECEIPT);
+      w.deliverAmong(1, 2, 3);
+    }
+    w.durable(3);
+    w.deliverAmong(1, 3);
+    expect(w.describe(1)).toBe("LEADER t1 commit=3");
+  });
+
+  it("a witness stands in for a full member whose replies arrive an election timeout late", () => {
+    const w = new Scenario(make(), { nodes: 3, members: WITH_WITNESS });
+    w.elect(1);
+    w.propose(1, "x");
+    w.propose(1, "y");
     w.deliver(1, 2);
-    for (let i = 0; i < 10; i++) beat(w);
-    expect(w.inFlight(2, 1)).toEqual(new Array(1 + 4).fill(RECEIPT));
+    w.advance(1, TIMEOUT + 1);
+    w.deliver(2, 1);
+    w.heartbeat(1);
+    w.deliverAmong(1, 3);
+    expect([w.state(2).last, w.describe(1)]).toEqual([2, "LEADER t1 commit=3"]);
   });
 
   it("a leader does not count the time in which it did not run, but it does count its heartbeats", () => {

@@ -109,6 +109,25 @@ test("two full members with syncs of 800 ms elect one leader, which stays, while
   expect(cluster.member(1).node.term).toBe(term + 1);
 });
 
+test("a witness stands in for a full follower whose syncs always take two election timeouts", async () => {
+  const cluster = await DiskCluster.with(1, { witness: 3, more: () => ({ capacity: {} }) });
+  const [leader] = await cluster.roles();
+  slowDown(cluster, leader === 1 ? 2 : 1, 2 * TIMEOUT);
+  let written = 0;
+  for (let ms = 0; ms < 20 * TIMEOUT; ms += 100) {
+    void cluster
+      .member(leader)
+      .node.propose(new Uint8Array(1))
+      .then(
+        () => written++,
+        () => undefined,
+      );
+    await cluster.sleep(100);
+    // Writes wait for an election timeout at most, and not for the follower's syncs.
+    expect(written).toBeGreaterThanOrEqual((ms - TIMEOUT) / 100 - 2);
+  }
+});
+
 test("a disk that sticks within a batch is noticed three election timeouts after its last progress", async () => {
   const cluster = await DiskCluster.with(1, { segmentBytes: 256, ...STRICT });
   const [leader] = await cluster.roles();
