@@ -21,7 +21,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: campaign
-          image: metalraft:1.3.2
+          image: metalraft:1.4.0
           args:
             [
               sim,
