@@ -34,6 +34,26 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     return w;
   }
 
+  /** Node 1 gets commands until it refuses one. */
+  function fill(w: Scenario): void {
+    w.batch(1, () => {
+      while (w.propose(1, COMMAND) === OK);
+    });
+  }
+
+  /** The same twice in each of so many election timeouts. */
+  function load(w: Scenario, timeouts: number): void {
+    for (let i = 0; i < 2 * timeouts; i++) {
+      fill(w);
+      w.live(CAPACITY.electionTimeout / 2);
+    }
+  }
+
+  /** The ms that the link to node 2 needs for the messages on it. */
+  function queueOf(w: Scenario): number {
+    return w.world.network.link(1, 2).messages.reduce((sum, { length }) => sum + length, 0) / w.bandwidth;
+  }
+
   it("a leader with much to send over slow links keeps its leadership, and everything arrives", () => {
     const w = led();
     w.bandwidth = BANDWIDTH;
@@ -56,6 +76,28 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     }
     w.live(LONG);
     expect(w.describe(1)).toBe(`LEADER t1 commit=${5 * COMMANDS + 1}`);
+  });
+
+  it("on links that have become slow, the queue falls below an election timeout", () => {
+    const w = led();
+    w.bandwidth = 4 * BANDWIDTH;
+    load(w, 10);
+    w.bandwidth = BANDWIDTH;
+    load(w, 2);
+    for (let i = 0; i < 10; i++) {
+      load(w, 1);
+      expect(queueOf(w)).toBeLessThan(CAPACITY.electionTimeout);
+    }
+  });
+
+  it("a long link that was full, and is idle now, gets no burst of its whole credit", () => {
+    const w = led();
+    w.bandwidth = 8 * BANDWIDTH;
+    w.latency = CAPACITY.electionTimeout / 4 - 2;
+    load(w, 10);
+    w.live(15 * CAPACITY.electionTimeout);
+    fill(w);
+    expect(queueOf(w)).toBeLessThan(CAPACITY.electionTimeout / 4);
   });
 
   it("a follower that receives a snapshot over a slow link hears from its leader in time", () => {
@@ -81,9 +123,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     function commitsIn(w: Scenario, timeouts: number): number {
       const before = w.state(1).commit;
       for (let i = 0; i < 10 * timeouts; i++) {
-        w.batch(1, () => {
-          while (w.propose(1, COMMAND) === OK);
-        });
+        fill(w);
         w.live(CAPACITY.electionTimeout / 10);
       }
       return w.state(1).commit - before;
