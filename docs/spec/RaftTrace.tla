@@ -36,7 +36,8 @@ DiskIs(d, n) ==
   /\ d.log = Changed(seen[n].disk, L.disk.log)
 
 Sends == {L.sends[i].message : i \in DOMAIN L.sends}
-Waiting == {L.sends[i].message : i \in {j \in DOMAIN L.sends : L.sends[j].waits}}
+\* A receipt and the reply behind it may be the same message here.  Then that message has left at once.
+Waiting == {m \in Sends : \A i \in DOMAIN L.sends : L.sends[i].message = m => L.sends[i].waits}
 
 -----------------------------------------------------------------------------
 (* The input.                                                                                                         *)

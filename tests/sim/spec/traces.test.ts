@@ -58,6 +58,7 @@ describe("a run of the simulator", () => {
 
   exhaustiveTest.skipIf(!runsTlc).each([
     ["with every usual fault", { ...seed7 }],
+    ["with a receipt that equals the reply behind it", { seed: 24, nodes: 2, steps: 400 }],
     ["with changes of members, snapshots and crashes", { seed: 22, nodes: 4, steps: 250 }],
     [
       "with deaths in the middle of a flush, on disks that are quick",
