@@ -4,11 +4,15 @@ import { isResyncPending } from "../../../host/replica/context.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 /** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
-export function findException({ operator }: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
+export function findException(world: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
+  const { defects, members, operator } = world;
   if (operator.isRunning("a disaster")) return "the cluster is being recovered";
   const { skippedOn } = operator.fatalCommands;
   if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
     return "a command ends the process, and is skipped only on members that are away";
+  const hasVariable = ({ skipValues }: LedgerHost) => skipValues.length > 0;
+  if (defects.size > 0 && members.some(hasVariable) && !majority.some(hasVariable))
+    return "a handler is faulty, and only members that are away have METALRAFT_SKIP";
   for (const { up } of majority) {
     if (up === undefined) continue;
     const context = up.operations["context"];

@@ -116,6 +116,7 @@ describe("a world of replicas", () => {
     ["the first requests of two transfers arrive again, much later", 731201988],
     ["a request to rehearse the active version arrives late", 146400193],
     ["a power failure makes the source of a resync forget a disputed command", 146400149],
+    ["the only member with METALRAFT_SKIP is cut off", 339200117],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
