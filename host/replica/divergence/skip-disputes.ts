@@ -14,8 +14,11 @@ export function disputesSkip({ interpreter }: ProgramContext, status: ProgramSta
   const { code, skipped = {}, skipVerdicts = {} } = status;
   const hasApplied = (index: number, seedLow: number) =>
     interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
+  // A skip also counts before this member has reached its command.
+  const isSkipped = (index: number, seedLow: number) =>
+    index > interpreter.index || interpreter.journal.find({ seedLow }, index) === SKIPPED;
   const isSkippedOnlyHere = (index: number, seedLow: number) =>
-    interpreter.journal.find({ seedLow }, index) === SKIPPED && index <= (code?.index ?? 0) && !(index in skipped);
+    isSkipped(index, seedLow) && index <= (code?.index ?? 0) && !(index in skipped);
   return (
     Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
     Object.entries(interpreter.skips.all ?? {}).some(([index, seed]) => isSkippedOnlyHere(Number(index), seed)) ||

@@ -232,6 +232,15 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     title: "keeps its state until the operator has chosen",
   },
   {
+    ...SKIPS,
+    name: "overlap-skip-disputed-only-once-reached",
+    rule: "A member borrows no outcomes from a peer that has finished a command which it is about to skip.",
+    file: "host/replica/divergence/skip-disputes.ts",
+    text: "index > interpreter.index || ",
+    instead: "",
+    title: "have yet to reach their skip",
+  },
+  {
     ...RESYNC,
     name: "overlap-differing-peer-lends-outcomes",
     rule: "A member borrows no outcomes from a peer that has had another outcome since the last resync.",

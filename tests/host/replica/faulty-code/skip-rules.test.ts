@@ -336,6 +336,22 @@ describe("a member that has finished a command which the others skip", () => {
     expect(cluster.fileOf(3).lines).toEqual(["first", "slow"]);
   });
 
+  it("lends no outcomes to members that have yet to reach their skip", async () => {
+    const cluster = new Shop(3);
+    const count = ({ file }: { file: Ledger }) => file.lines.length;
+    const plain = cluster.release(FAULTY, (id) => id !== 3 && never());
+    const machine = cluster.release(FAULTY, never, { commands: { ...plain.commands, count } });
+    await cluster.stall(machine);
+    await cluster.command(3, "count");
+    await cluster.crash(1, 2, 3);
+    const [index = 0, seed = 0] = entryIn(`${cluster.advice}`) ?? [];
+    for (const id of [1, 2]) await cluster.editRecord(id, { skipped: { [index]: seed } });
+    await Promise.all([3, 1, 2].map((id) => cluster.start(machine, id)));
+    await cluster.sleep(5000);
+    expect(cluster.told).toMatch(CHOICE);
+    expect([1, 2, 3].map((id) => cluster.fileOf(id).lines)).toEqual([["first"], ["first"], ["first", "slow"]]);
+  });
+
   it.each([3, 2])("is not blamed on the previous of member %i during a roll-out", async (upgraded) => {
     const cluster = new Shop(3);
     const previous = shop(cluster.fileOf, (id) => id !== 3 && never()) as Machine;
