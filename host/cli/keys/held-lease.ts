@@ -60,7 +60,8 @@ export class HeldLease {
     const { signal } = this.#released;
     const part = this.ttl * PART;
     for (;;) {
-      await sleep(part, undefined, { signal }).catch(() => undefined);
+      // The part counts from the latest request, because its response may have been slow.
+      await sleep(Math.max(0, this.left - (this.ttl - part)), undefined, { signal }).catch(() => undefined);
       if (signal.aborted) return "it was released";
       const askedAt = performance.now();
       const within = this.#until - askedAt - part;

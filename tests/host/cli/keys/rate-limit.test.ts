@@ -50,6 +50,13 @@ test("lock does not count its wait for a lease against that lease", async () => 
   await responseOf(["lock", ...limited, "--ttl", "6", "report", "--", ...job]);
 });
 
+test("lock renews its lease in time after a slow first renewal", async () => {
+  // The tenth request is the grant, and the next ones are its renewal.
+  const { limited } = await limitedServer((count) => count !== 9 && count < 19);
+  const job = [process.execPath, "--eval", "setTimeout(() => {}, 2500)"];
+  await responseOf(["lock", ...limited, "--ttl", "6", "report", "--", ...job]);
+});
+
 test("watch shows a change", async () => {
   const { direct, limited } = await limitedServer();
   await responseOf(["put", "a", "1", ...direct]);
