@@ -76,7 +76,8 @@ export class NodeFileSystem implements FileSystem {
 
   open(name: string, mode: OpenMode, { isNeverSynced = false }: OpenHints = {}): WalFile {
     const file = this.locate(name);
-    const writesThrough = mode === "update" && !isNeverSynced && isLocal(path.dirname(file));
+    // Deno writes on the event loop, so a write that syncs would stall the node.
+    const writesThrough = mode === "update" && !isNeverSynced && !("Deno" in globalThis) && isLocal(path.dirname(file));
     const flags = writesThrough ? WRITE_THROUGH : FLAGS[mode];
     return new NodeFile(fs.openSync(file, flags, PRIVATE_FILE), writesThrough);
   }

@@ -91,6 +91,16 @@ function flagsOf(file: string): number {
   return Number.parseInt(flags, 8);
 }
 
+test.runIf(isLocal(tmpdir()))("on Deno, whose writes block the event loop, a write does not sync", () => {
+  vi.stubGlobal("Deno", {});
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const file = join(directory, "log");
+  writeFileSync(file, "");
+  const log = new NodeFileSystem().open(file, "update");
+  onTestFinished(() => log.close());
+  expect(flagsOf(file) & constants.O_DSYNC).toBe(0);
+});
+
 test.runIf(isLocal(tmpdir()))(
   "what is written to the log is durable at once, and only what is not is synced",
   async () => {
