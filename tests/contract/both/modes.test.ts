@@ -1,6 +1,6 @@
 /**
  * Every scenario of the contract has a script for both modes, or a stated reason for having none; the README lists
- * both.
+ * the reasons.
  */
 
 import { readFileSync } from "node:fs";

@@ -126,7 +126,7 @@ export function withTables(text: string): string {
 }
 
 function tables(told: readonly Told[]): string[] {
-  return [counts(told), "\n", reasons(told), "\n", scripts()];
+  return [counts(told), "\n", reasons(told)];
 }
 
 function counts(told: readonly Told[]): string {
@@ -159,13 +159,6 @@ function reasons(told: readonly Told[]): string {
       ...named.map(({ scenario }) => [`${scenario.file}: ${scenario.title}`, NAMED[scenario.title] ?? ""]),
     ],
   );
-}
-
-function scripts(): string {
-  const rows = Object.entries(SCRIPTS).flatMap(([subject, list]) =>
-    list.map(({ states, title }) => [subject, title, `${states.length || ""}`]),
-  );
-  return table(["Subject", "Script, told in both modes", "Scenarios"], rows);
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
