@@ -11,8 +11,9 @@ export function findException(world: LedgerContext, majority: readonly LedgerHos
   if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
     return "a command ends the process, and is skipped only on members that are away";
   const hasVariable = ({ skipValues }: LedgerHost) => skipValues.length > 0;
-  if (defects.size > 0 && members.some(hasVariable) && !majority.some(hasVariable))
-    return "a handler is faulty, and only members that are away have METALRAFT_SKIP";
+  const isStuck = (host: LedgerHost) => [...defects].some((defect) => defect.neverFinishesOn?.(host));
+  if (majority.some(isStuck) && members.some(hasVariable) && !majority.some(hasVariable))
+    return "a handler never finishes, and only members that are away have METALRAFT_SKIP";
   for (const { up } of majority) {
     if (up === undefined) continue;
     const context = up.operations["context"];

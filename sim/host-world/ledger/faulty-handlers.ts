@@ -37,8 +37,11 @@ export interface HandlerRun {
   readonly skipValues: readonly string[];
 }
 
-/** Decides what goes wrong in a run of a handler; undefined if the handler runs as usual. */
-export type Defect = (run: HandlerRun) => Effect | undefined;
+export interface Defect {
+  /** Decides what goes wrong in a run of a handler; undefined if the handler runs as usual. */
+  (run: HandlerRun): Effect | undefined;
+  neverFinishesOn?(host: HandlerHost): boolean;
+}
 
 export interface DefectContext extends ReplicaContext {
   readonly settings: ReplicaContext["settings"] & LedgerSettings;

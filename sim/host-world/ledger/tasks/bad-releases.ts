@@ -63,6 +63,8 @@ export class BadRelease {
     this.#soundUpTo = world.oracle.lastIndex;
     world.printed.length = 0;
     const defect = (run: HandlerRun) => this.#effectOn(run);
+    defect.neverFinishesOn = (host: HandlerHost) =>
+      typeof this.#effect !== "number" && host !== this.#spared && host === (this.#victim ?? host);
     world.defects.add(defect);
     const values = await this.#awaitAdvice();
     if (values !== undefined) await this.#apply(values);
