@@ -22,6 +22,7 @@ import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
 import { longTest } from "../../support/extent.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { identified } from "../replica/identified.js";
 import { durableJournal, journal, ledgers } from "../replica/machines.js";
 
 const LINES = ["first", "second", "third"];
@@ -128,6 +129,7 @@ test("a client's commands survive the loss of the entry that opens its session",
 test("whichever entry of a replica is dropped, all other commands survive", async () => {
   const original = temporaryDirectory();
   const replica = (await start(original)) as unknown as RunningReplica;
+  await identified([replica]);
   await replica.calls.openSession(77, {});
   const lines: string[] = [];
   for (const sequence of [1, 2]) {

@@ -83,7 +83,7 @@ describe("each of the rarer faults", () => {
   it("all together break nothing, and leave room for commits and for each other", () => {
     const injected = new Set<Fault>();
     let commits = 0;
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= 4 || (seed <= 12 && injected.size < RARER_FAULTS.length); seed++) {
       const result = runSimulation({ seed, nodes: 5, steps: 8000, faults: FAULTS, liveness: true });
       expect([seed, result.violation, result.explanation]).toEqual([seed, null, null]);
       for (const fault of RARER_FAULTS) if (result.actions[fault] > 0) injected.add(fault);
