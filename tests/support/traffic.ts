@@ -6,17 +6,19 @@ import { expect, onTestFinished } from "vitest";
 export function startTraffic(send: (line: string, number: number) => Promise<unknown> | undefined, interval = 20) {
   const acknowledged: string[] = [];
   const calls: unknown[] = [];
-  const timer = setInterval(() => {
+  // The virtual clock has no intervals.
+  let timer = setTimeout(function sendNext() {
+    timer = setTimeout(sendNext, interval);
     const line = `call-${calls.length}`;
     const call = send(line, calls.length)?.then(() => acknowledged.push(line));
     calls.push(call?.catch(() => undefined));
   }, interval);
-  onTestFinished(() => clearInterval(timer));
+  onTestFinished(() => clearTimeout(timer));
   return {
     acknowledged,
     /** Ends the calls, and checks that each member has each acknowledged line exactly once. */
     async finish(readMembers: () => Promise<readonly string[]>[]): Promise<void> {
-      clearInterval(timer);
+      clearTimeout(timer);
       await Promise.all(calls);
       expect(acknowledged).not.toEqual([]);
       for (const lines of await Promise.all(readMembers()))

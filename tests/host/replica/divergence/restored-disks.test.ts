@@ -144,6 +144,7 @@ describe("the member that is ahead", () => {
     await restoration.restore();
     const traffic = startTraffic((line, number) => restoration.member(1 + (number % 2)).commands.add(line));
     await restoration.expectConflict();
+    await cluster.until(() => traffic.acknowledged.length >= 4);
     const successor = await cluster.start(machine, 4, { cluster: CLUSTER, contact: 1, replaces: 3 });
     await cluster.until(() => successor.isReady);
     expect(successor.members.map(({ id }) => id)).toEqual([1, 2, 4]);
