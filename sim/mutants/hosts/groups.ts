@@ -4,7 +4,6 @@ import type { HostMutant } from "../mutant.js";
 
 const WAL = "host/groups/wal";
 const DAMAGE = ["tests/host/groups/damage.long.test.ts"];
-const WORLDS = ["tests/sim/host-world/groups.test.ts"];
 const IDLE = ["tests/host/groups/idle.test.ts"];
 const FORMAT_1 = ["tests/host/groups/format-1.test.ts"];
 
@@ -71,7 +70,7 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     file: `${WAL}/group-scan.ts`,
     text: "table.isComplete) this.#adoptLastBatch();",
     instead: "table.isComplete && this.last < 0) this.#adoptLastBatch();",
-    tests: WORLDS,
+    tests: DAMAGE,
   },
   {
     name: "any-table-is-complete",

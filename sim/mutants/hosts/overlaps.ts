@@ -282,7 +282,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     file: "host/replica/divergence/previous-guard.ts",
     text: " || isDisputed",
     instead: "",
-    title: "is not taken for a member with a wrong previous",
+    title: "is not blamed on the previous",
   },
   {
     ...SKIPS,

@@ -325,7 +325,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/client/replica/command-sender.ts",
     text: "reply.definite === true",
     instead: "true",
-    ...FOUND_BY_REPLICAS,
+    replicas: true,
+    tests: ["tests/host/client/replica/attempts.test.ts"],
   },
   {
     name: "replica-converts-a-thrown-code",

@@ -22,8 +22,8 @@ function programOf(id: number): Machine {
 }
 
 describe("the source of a resync that restarts before its snapshot", () => {
-  async function orderResync() {
-    const cluster = new Deployment(3);
+  async function orderResync(members = 3) {
+    const cluster = new Deployment(members);
     for (const id of cluster.ids) await cluster.start(programOf(id), id);
     await cluster.until(() => cluster.member(1).isReady);
     const { node, operations } = cluster.member(1) as unknown as RunningReplica;
@@ -50,8 +50,12 @@ describe("the source of a resync that restarts before its snapshot", () => {
     expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
   });
 
-  longTest.each(["another member", "the source"])("is not held up by full members if %s leads", async (leader) => {
-    const cluster = await orderResync();
+  // Among three members, another leader would commit with the source alone.
+  longTest.each([
+    ["another member", 5],
+    ["the source", 3],
+  ])("is not held up by full members if %s leads", async (leader, members) => {
+    const cluster = await orderResync(members);
     const fill = async () => {
       for (let count = 0; count < 60; count++) await cluster.command(1, "pad", new Uint8Array(900_000));
     };
@@ -59,7 +63,7 @@ describe("the source of a resync that restarts before its snapshot", () => {
     const mayCampaign = (id: number) => (id === 1) === (leader === "the source");
     cluster.drops = (from, _, bytes) => bytes[Header.kind] === MessageKind.VOTE_REQUEST && !mayCampaign(from);
     await restartSource(cluster);
-    expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
+    expect(await cluster.queryAll("state")).toEqual(Array(members).fill([true]));
   });
 });
 
