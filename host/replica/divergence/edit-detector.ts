@@ -12,7 +12,7 @@ import type { Platforms } from "../cluster/platforms.js";
 import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
 import type { PreviousGuard } from "./previous-guard.js";
-import { disputesSkip } from "./skip-disputes.js";
+import { disputesSkip, foretellsDispute } from "./skip-disputes.js";
 
 /** The most records of outcomes that one response passes to a peer. */
 const MAX_LENT = 1 << 16;
@@ -142,8 +142,8 @@ export class EditDetector implements PeerSubscriber {
   polled(peer: NodeId, { next, range }: Poll, { lent, slots, status }: PollResponse): void {
     const { interpreter, machine } = this.#context;
     // A member that misses a borrowed outcome takes a peer's state, which would forestall the operator's choice.
-    if (lent !== undefined && !this.awaitsChoice && !disputesSkip(this.#context, status))
-      interpreter.journal.borrow(next, lent);
+    const mayBorrow = lent !== undefined && !this.awaitsChoice && !disputesSkip(this.#context, status);
+    if (mayBorrow && !foretellsDispute(this.#context, status, next, lent)) interpreter.journal.borrow(next, lent);
     const isUpgraded = interpreter.versions.bundle === undefined && status.release.version > machine.version;
     if (range !== undefined) this.#compareOutcomes(peer, range, slots, isUpgraded);
   }

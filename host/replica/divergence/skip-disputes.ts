@@ -3,7 +3,7 @@
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { ProgramContext } from "../context.js";
 import type { SkipVerdict } from "../state/interpreter.js";
-import { SKIPPED } from "../state/outcome-journal.js";
+import { findInSlots, SKIPPED } from "../state/outcome-journal.js";
 import { entryIn } from "../state/skip-rules.js";
 
 /**
@@ -14,11 +14,8 @@ export function disputesSkip({ interpreter }: ProgramContext, status: ProgramSta
   const { code, skipped = {}, skipVerdicts = {} } = status;
   const hasApplied = (index: number, seedLow: number) =>
     interpreter.hasOutcome({ seedLow }, index) && !interpreter.skips.has({ seedLow }, index);
-  // A skip also counts before this member has reached its command.
-  const isSkipped = (index: number, seedLow: number) =>
-    index > interpreter.index || interpreter.journal.find({ seedLow }, index) === SKIPPED;
   const isSkippedOnlyHere = (index: number, seedLow: number) =>
-    isSkipped(index, seedLow) && index <= (code?.index ?? 0) && !(index in skipped);
+    interpreter.journal.find({ seedLow }, index) === SKIPPED && index <= (code?.index ?? 0) && !(index in skipped);
   return (
     Object.entries(skipped).some(([index, seed]) => hasApplied(Number(index), seed)) ||
     Object.entries(interpreter.skips.all ?? {}).some(([index, seed]) => isSkippedOnlyHere(Number(index), seed)) ||
@@ -26,6 +23,19 @@ export function disputesSkip({ interpreter }: ProgramContext, status: ProgramSta
       verdictsContradict(interpreter.verdictOn(...(entryIn(key) ?? [0, 0])), theirs),
     )
   );
+}
+
+/** Whether a peer's slots, from the index `first` on, show that it has run a command which this member will skip. */
+export function foretellsDispute(
+  { interpreter }: ProgramContext,
+  { skipped = {} }: ProgramStatus,
+  first: number,
+  slots: Uint8Array,
+): boolean {
+  return Object.entries(interpreter.skips.all ?? {}).some(([index, seedLow]) => {
+    const checksum = findInSlots(first, slots, { seedLow }, Number(index));
+    return checksum !== undefined && checksum !== SKIPPED && !(index in skipped);
+  });
 }
 
 /** Whether one member has turned a command off at an entry that the other has finished. No digest shows that. */

@@ -211,6 +211,19 @@ export class OutcomeJournal {
   }
 }
 
+/** Like {@link OutcomeJournal.find}, in the slots of a peer that begin at the index `first`. */
+export function findInSlots(
+  first: number,
+  slots: Uint8Array,
+  entry: Pick<Entry, "seedLow">,
+  index: number,
+): number | undefined {
+  const at = (index - first) * SLOT_BYTES;
+  if (at < 0 || at + SLOT_BYTES > slots.length) return undefined;
+  const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
+  return tagAt(theirs, at) === tagOf(entry, index) ? theirs.getInt32(at, true) : undefined;
+}
+
 /** The last index before the journal's slots wrap around to slot 0. */
 export function endOfLap(index: number): number {
   return index - (index % SLOTS) + SLOTS - 1;

@@ -75,6 +75,18 @@ it.each([{ order: [1, 2, 3] }, { order: [3, 2, 1] }])(
   },
 );
 
+it("the skip of an entry that was replaced does not keep a member from taking over outcomes", async () => {
+  const cluster = await afterRefusedWithdrawal(3);
+  await cluster.stop(3);
+  await cluster.command(1, "withdraw", 400);
+  await cluster.sleep(100);
+  const { lastIndex } = cluster.member(1).node.status;
+  await cluster.stopAll();
+  await cluster.editRecord(3, { skipped: { [lastIndex]: 12345 } });
+  await cluster.roll(edited, 1, 2, 3);
+  expect([await cluster.queryAll("balance"), cluster.failures]).toEqual([[90, 90, 90], []]);
+});
+
 it("after a crash, an outcome that only the leader had reached holds for the others", async () => {
   const cluster = new Deployment(3);
   const [{ id }] = await cluster.startAll(bank);
