@@ -4,7 +4,7 @@ import { CATCHING_UP, STATE_DIFFERS } from "../member/readiness.js";
 import { ApplyLag } from "./cluster/apply-lag.js";
 import { ClusterClock } from "./cluster/cluster-clock.js";
 import { HandOver } from "./cluster/hand-over.js";
-import { PeerMonitor, type PeerMonitorOptions } from "./cluster/peer-monitor.js";
+import { PeerMonitor } from "./cluster/peer-monitor.js";
 import type { ProgramStatus } from "./cluster/peer-status.js";
 import { Platforms, platformOf } from "./cluster/platforms.js";
 import { isResyncSource, type ProgramContext } from "./context.js";
@@ -34,8 +34,7 @@ import { SchemaGuard } from "./upgrades/schema-guard.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
 export interface GuardsOptions
-  extends Pick<PeerMonitorOptions, "versionOf">,
-    Pick<UpgradesOptions, "propose">,
+  extends Pick<UpgradesOptions, "propose">,
     Pick<BundleGuardOptions, "oldestBase" | "onFailure">,
     Pick<PreviousGuardOptions, "onWrong"> {
   /** Whether this member is added to a running cluster. */
@@ -78,7 +77,7 @@ export class ProgramGuards {
   readonly #release: MachineVersion;
 
   constructor(context: ProgramContext, options: GuardsOptions) {
-    const monitor = new PeerMonitor(context, { ownStatus: () => this.#status(), versionOf: options.versionOf });
+    const monitor = new PeerMonitor(context, { ownStatus: () => this.#status() });
     const platforms = new Platforms(context);
     const replacement = new StateReplacement(context, monitor);
     this.#context = context;

@@ -435,7 +435,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       progress: this.#parts.progress,
       joins: this.#parts.join !== undefined,
       propose,
-      versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),
       onMigrationFailed: (message) => this.#lone.upgradeFailed(message),
       onWrong: (reason) => {
         this.calls.close(reason);

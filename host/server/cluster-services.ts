@@ -101,13 +101,11 @@ export class ClusterServices {
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
     const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;
     const authStore = () => machine.space.authStore;
-    const isUpgraded = () => record.identity !== NO_IDENTITY;
     const activation = new AuthActivation({
       node,
       forwarder,
       memory: usersMemory,
       authStore,
-      isUpgraded,
       onUnrecorded,
     });
     const backend = new NodeBackend({

@@ -2,7 +2,6 @@
 
 import * as v from "#included/valibot";
 import type { KeyClient } from "../../client/key-client.js";
-import { UsageError } from "../process/output.js";
 import { entrySchema } from "./entries.js";
 
 const resultSchema = v.union([
@@ -13,11 +12,6 @@ const resultSchema = v.union([
 ]);
 const responseSchema = v.object({ revision: v.number(), succeeded: v.boolean(), results: v.array(resultSchema) });
 export type TxnResponse = v.InferOutput<typeof responseSchema>;
-
-/** The kind of the error that is thrown if the responding node is too old for a transaction with an "else". */
-export const EARLIER_RELEASE = "earlier release";
-/** How nodes of the first release refuse an "else". */
-const FIRST_RELEASE = /^else: Invalid key/;
 
 /**
  * Compares, and does either all of `then` or all of `else`.
@@ -34,10 +28,5 @@ export async function transact(
 ): Promise<TxnResponse> {
   const headers = { "content-type": "application/json" };
   const body = JSON.stringify(transaction);
-  try {
-    return await client.json(responseSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
-  } catch (error) {
-    if (!(error instanceof UsageError) || !FIRST_RELEASE.test(error.message)) throw error;
-    throw new UsageError("the node runs an older release that does not support this: upgrade it", EARLIER_RELEASE);
-  }
+  return await client.json(responseSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
 }

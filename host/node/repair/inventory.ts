@@ -7,7 +7,7 @@ import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
 
 export interface OfferedSnapshot extends SnapshotInfo {
-  /** See `Snapshots.edition`. Requests for the snapshot repeat it. Releases up to 1.3.2 neither send nor check it. */
+  /** See `Snapshots.edition`. Requests for the snapshot repeat it. */
   readonly edition?: number | undefined;
 }
 

@@ -32,8 +32,6 @@ export type Request =
       readonly term: number;
       readonly isWitness: boolean;
     }
-  /** Release 0.2.0 asks for unverified bytes, and gets an empty list. */
-  | { readonly get: "fragments"; readonly index: number }
   | ({ readonly get: "snapshot"; readonly offset: number; readonly isWitness: boolean } & Pick<
       OfferedSnapshot,
       "edition" | "index"
@@ -75,7 +73,6 @@ export async function respond(
   if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
   const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
   if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a malformed request");
-  if (request.get === "fragments") return encodeJson([]);
   if (request.get !== "entries" && request.get !== "snapshot") throw new Error("an unknown request");
   const chunks: Uint8Array[] = [];
   let left = Math.min(request.wanted ?? 0, WANTED_BYTES);

@@ -61,7 +61,7 @@ interface DigestRequest {
   readonly timeout: number;
   /** The way in which the state is read. Members that differ in it are not compared: see `ComparisonPolicy.method`. */
   readonly method?: string;
-  /** Asks for a {@link Digest} in place of its text. Releases up to 1.3.2 neither set nor heed it. */
+  /** Release 1.4.0 responds with a {@link Digest} only on request. */
   readonly wantsCounts?: boolean;
 }
 
@@ -270,10 +270,9 @@ export class StateComparison {
     } as const;
     const counts = this.#order.countRound();
     const ask = async (member: NodeId) => {
-      const digest = await (member === id ? this.#countedDigest(request) : this.#ask<Digest | string>(member, request));
-      if (typeof digest !== "object") return digest;
-      Object.assign(counts, digest.counts);
-      return digest.text;
+      const digest = await (member === id ? this.#countedDigest(request) : this.#ask<Digest>(member, request));
+      Object.assign(counts, digest?.counts);
+      return digest?.text;
     };
     const digests = await Promise.all(holders.map(ask));
     this.#lastRound = context.now();
@@ -307,10 +306,7 @@ export class StateComparison {
       return encodeJson(this.result);
     }
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
-    if (request.get === "digest") {
-      const digest = await this.#countedDigest(request);
-      return encodeJson(request.wantsCounts === true ? digest : digest.text);
-    }
+    if (request.get === "digest") return encodeJson(await this.#countedDigest(request));
     if (!this.#order.passes(request.counts, request.compared?.includes(id) === true)) return encodeJson(null);
     this.#lastRound = this.#options.context.now();
     this.#adopt(request.result, request.compared);

@@ -8,7 +8,7 @@
 import { MemberRole } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
-import { STANDINGS, type StandingName } from "../standing.js";
+import { STANDINGS } from "../standing.js";
 import type { PeerMonitor, PeerSubscriber } from "./peer-monitor.js";
 import type { ProgramStatus } from "./peer-status.js";
 
@@ -59,15 +59,8 @@ export class HandOver implements PeerSubscriber {
       // The peer may not have heard of its resync yet.
       if (status === undefined || isResyncPending(this.context, peer) || (node.roles(peer) & MemberRole.VOTER) === 0)
         return [];
-      return { peer, rank: STANDINGS.indexOf(standingIn(status)), applied: status.appliedIndex ?? 0 };
+      return { peer, rank: STANDINGS.indexOf(status.standing), applied: status.appliedIndex };
     });
     return candidates.sort((one, other) => other.rank - one.rank || other.applied - one.applied)[0];
   }
-}
-
-/** The standing in a peer's status. Releases before 0.7.0 report none, so it is inferred for them. */
-function standingIn({ canSendState, hasWrongState, standing }: ProgramStatus): StandingName {
-  if (standing !== undefined) return standing;
-  if (hasWrongState === true) return "wrong";
-  return canSendState === false ? "stalled" : "sound";
 }

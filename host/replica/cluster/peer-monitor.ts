@@ -4,12 +4,10 @@
  */
 
 import { sleep } from "../../base/runtime.js";
-import { decodeData, encodeData } from "../../machine/codec.js";
-import { serve } from "../../member/context.js";
+import { ask, serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
-import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
 import { nameMembers, type ProgramContext } from "../context.js";
-import type { MachineVersion } from "../state/versions.js";
 import type { OutcomeRange, Poll, PollResponse, ProgramStatus } from "./peer-status.js";
 
 /** The most polls of one peer in a full comparison: one for its status, and one for each of the journal's two laps. */
@@ -29,8 +27,6 @@ export interface PeerSubscriber {
 
 export interface PeerMonitorOptions {
   ownStatus(): ProgramStatus;
-  /** Asks a member of release 0.2.0, which has no polls, for its machine's version. */
-  versionOf(peer: NodeId): Promise<MachineVersion | undefined>;
 }
 
 export class PeerMonitor {
@@ -124,7 +120,7 @@ export class PeerMonitor {
     const before = this.#statuses.get(peer);
     const next = this.#context.interpreter.reachedIndex + 1;
     const poll = { status: this.#options.ownStatus(), range: this.#nextRange(peer, before), next };
-    const response = await this.#ask(peer, poll);
+    const response = await ask<PollResponse>(this.#context, peer, RequestKind.PROGRAM, poll);
     if (response === undefined) {
       if (this.#statuses.get(peer) === before) this.#statuses.delete(peer);
       return undefined;
@@ -136,19 +132,6 @@ export class PeerMonitor {
 
   #nextRange(peer: NodeId, status: ProgramStatus | undefined): OutcomeRange | undefined {
     return this.#subscribers.flatMap((each) => each.nextRange?.(peer, status) ?? [])[0];
-  }
-
-  async #ask(peer: NodeId, poll: Poll): Promise<PollResponse | undefined> {
-    const { electionTimeout: idleTimeout, node } = this.#context;
-    try {
-      return decodeData(
-        await node.requests.request(peer, RequestKind.PROGRAM, encodeData(poll), { idleTimeout }),
-      ) as PollResponse;
-    } catch (error) {
-      if (!(error instanceof PeerRequestError) || error.reason !== "unsupported") return undefined;
-      const release = await this.#options.versionOf(peer);
-      return release && { status: { release } };
-    }
   }
 
   #learn(peer: NodeId, status: ProgramStatus): void {

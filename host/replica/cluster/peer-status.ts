@@ -1,4 +1,4 @@
-/** The messages in which members tell each other about their programs. Members of earlier releases leave out the later fields. */
+/** The messages in which members tell each other about their programs. */
 
 import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
@@ -17,42 +17,42 @@ export interface CodeStatus {
   readonly index: number;
 }
 
-/** What a member tells its peers about its program and its state. A member of 0.2.0 tells only its release. */
+/** What a member tells its peers about its program and its state. */
 export interface ProgramStatus {
   readonly release: MachineVersion;
-  readonly code?: CodeStatus;
+  readonly code: CodeStatus;
   /** The index up to which the log may not reproduce the member's state. See `Interpreter.resumedAt`. */
-  readonly resumedAt?: number;
+  readonly resumedAt: number;
   /** The member's state has at least the entries up to this index. */
   readonly stateIndex?: number;
   readonly failedActivations?: Facts["failedActivations"];
   readonly skipped?: Facts["skipped"];
   /** Whether the member's store had contents before the cluster existed. */
-  readonly hasFirstState?: boolean;
+  readonly hasFirstState: boolean;
   /** Whether the last dry run of the member's migration has failed, and the next is not due yet. */
-  readonly cannotMigrate?: boolean;
+  readonly cannotMigrate: boolean;
   /** Whether the bundle of the member's release may be activated. */
   readonly bundleState?: BundleState | undefined;
   /**
    * The index up to which the member's outcomes are those of the deployed program, and not of a `previous`. Infinite
    * while it runs the active version as its own.
    */
-  readonly deployedUpTo?: number;
+  readonly deployedUpTo: number;
   /** Whether the member has run a wrong `previous`, and is not healed yet. */
-  readonly hasWrongState?: boolean;
+  readonly hasWrongState: boolean;
   /** Whether the member knows of members that differ in an outcome or in their states. */
-  readonly seesDifference?: boolean;
+  readonly seesDifference: boolean;
   readonly platform?: MemberPlatform | undefined;
-  /** The latest resync order that the member knows. Releases before 0.6.0 follow none. */
-  readonly resync?: ResyncOrder;
-  /** Whether the member has copied the resync's source already, though it is not done. Release 1.0.0 omits this. */
-  readonly hasResyncCopy?: boolean;
+  /** The latest resync order that the member knows. */
+  readonly resync: ResyncOrder;
+  /** Whether the member has copied the resync's source already, though it is not done. */
+  readonly hasResyncCopy: boolean;
   /** Whether the member's state is of the active version and follows the log, so it can be a resync's source. */
-  readonly canSendState?: boolean;
-  /** The member's standing: what it may do now. Releases before 0.7.0 leave out this field and the later ones. */
-  readonly standing?: StandingName;
+  readonly canSendState: boolean;
+  /** The member's standing: what it may do now. */
+  readonly standing: StandingName;
   /** The index up to which the member's machine has applied the log. */
-  readonly appliedIndex?: number;
+  readonly appliedIndex: number;
   /** Why the member's release is not activated: its bundle is refused, or its migration fails. */
   readonly activationFailure?: string | undefined;
   /** The `MigrationError.summary`, if the member's migration fails. */
@@ -60,10 +60,10 @@ export interface ProgramStatus {
   /** The values of the member's METALRAFT_SKIP. */
   readonly skipValues?: readonly string[];
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;
-  /** The last term in which the member began a hand-over because it was stalled or behind. Release 0.7.0 omits it. */
+  /** The last term in which the member began a hand-over because it was stalled or behind. */
   readonly handedOverIn?: number | undefined;
-  /** The index of the last migration whose result the member has. Releases up to 1.1.0 omit it. */
-  readonly lastMigration?: number;
+  /** The index of the last migration whose result the member has. */
+  readonly lastMigration: number;
 }
 
 /** A range of indexes in the journal of outcomes, with the hash of its slots. */

@@ -190,7 +190,7 @@ export class EarlierPrograms {
 
 /**
  * Whether a peer's status shows a state that it can send. A wrong one is never sent, and a starting member may have
- * only an old snapshot, and still need its copy. Release 0.2.0 does not tell.
+ * only an old snapshot, and still need its copy.
  */
 function hasState(status: ProgramStatus | undefined): boolean {
   if (status === undefined || status.stateIndex === 0) return false;
@@ -201,7 +201,7 @@ function hasState(status: ProgramStatus | undefined): boolean {
 function mayBeSource(status: ProgramStatus | undefined): boolean {
   // Before the first activation, no member has a state.
   if (status === undefined || (status.stateIndex === 0 && replayStartOf(status) === 0)) return false;
-  return RIGHTS[status.standing ?? "sound"].sendsState !== "never";
+  return RIGHTS[status.standing].sendsState !== "never";
 }
 
 /** The index up to which a new member must not run the log itself, as far as one peer knows. */

@@ -41,10 +41,9 @@ interface Request {
   readonly piece: number;
   /** The index of an entry that the state must include. */
   readonly index: number;
-  /** A receiver of 1.1.0 takes only single pieces. */
-  readonly wantsBatch?: boolean;
-  /** Asks for a {@link Checked} response. Releases up to 1.3.2 neither set nor heed it. */
-  readonly wantsChecksum?: boolean;
+  /** Release 1.4.0 sends batches and checksums only on request. */
+  readonly wantsBatch?: true;
+  readonly wantsChecksum?: true;
   /** Set if the request only keeps the transfer alive. */
   readonly isKeepAlive?: boolean;
 }
@@ -138,7 +137,7 @@ export class StateTransfer {
     let received = 0;
     const fetch = async () => {
       askedAt = runtime.now();
-      const request = { transfer, piece, index, wantsBatch: true, wantsChecksum: true };
+      const request = { transfer, piece, index, wantsBatch: true, wantsChecksum: true } as const;
       const { checksum, response } = await this.#fetch(peer, request, report);
       for (const each of typeof response === "string" ? [] : [response].flat())
         received = portableCrc32c(each, received);
@@ -162,7 +161,6 @@ export class StateTransfer {
     }
     const keepAlive = () => {
       const request = encodeData({ transfer, piece, index, isKeepAlive: true });
-      // Nothing waits for the response, which is a whole piece if the peer runs 1.1.0.
       node.requests.request(peer, RequestKind.STATE, request, { timeout: 0 }).catch(() => undefined);
     };
     const endKeepAlive = repeat(runtime, electionTimeout, () => {
@@ -198,7 +196,6 @@ export class StateTransfer {
         silence = 0;
       } catch (error) {
         const reason = error instanceof PeerRequestError ? error.reason : undefined;
-        if (reason === "unsupported") return { response: "never" };
         if (reason === "timeout" && !(error instanceof LostRequestError)) break;
         silence++;
       }
@@ -207,7 +204,7 @@ export class StateTransfer {
   }
 
   async #respond(request: Request, from: NodeId): Promise<Response | Checked> {
-    const { index, isKeepAlive, piece, transfer, wantsBatch, wantsChecksum } = request;
+    const { index, isKeepAlive, piece, transfer } = request;
     const { electionTimeout, id, interpreter, node, queue, record, runtime, signal, standing } = this.#context;
     const { sendsState } = standing();
     if (sendsState !== "now") return sendsState;
@@ -228,13 +225,11 @@ export class StateTransfer {
     outgoing.cancelExpiry();
     outgoing.cancelExpiry = runtime.after(MAX_SILENCE * electionTimeout, () => this.#drop(from));
     if (isKeepAlive) return "pending";
-    if (piece > outgoing.piece) outgoing.response = this.#nextOf(outgoing.pieces, wantsBatch);
+    if (piece > outgoing.piece) outgoing.response = this.#nextOf(outgoing.pieces, true);
     outgoing.piece = piece;
     return new Promise((resolve) => {
       const cancel = runtime.after(electionTimeout / 2, () => resolve("pending"));
-      void outgoing.response
-        .then((response) => resolve(wantsChecksum ? { response, ...outgoing.sent } : response))
-        .then(cancel);
+      void outgoing.response.then((response) => resolve({ response, ...outgoing.sent })).then(cancel);
     });
   }
 
@@ -247,7 +242,7 @@ export class StateTransfer {
     outgoing.pieces.return(undefined).catch(() => undefined);
   }
 
-  async #nextOf(pieces: AsyncGenerator<Uint8Array>, wantsBatch = false): Promise<Response> {
+  async #nextOf(pieces: AsyncGenerator<Uint8Array>, isBatch = false): Promise<Response> {
     const { electionTimeout, id, notices, runtime, signal } = this.#context;
     try {
       const batch: Uint8Array[] = [];
@@ -255,7 +250,7 @@ export class StateTransfer {
       for (let bytes = 0; bytes < BATCH_BYTES && batch.length < BATCH_PIECES; ) {
         const next = await pieces.next();
         if (next.done === true) break;
-        if (!wantsBatch) return next.value;
+        if (!isBatch) return next.value;
         // The store may use its buffer again.
         batch.push(new Uint8Array(next.value));
         bytes += next.value.length;

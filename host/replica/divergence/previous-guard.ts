@@ -178,10 +178,7 @@ export class PreviousGuard {
   }
 
   #ranDeployed(status: ProgramStatus | undefined, index: number): boolean {
-    // Releases before 0.4.0 tell only their version.
-    if (status?.deployedUpTo === undefined)
-      return status?.release.version === this.context.interpreter.versions.version;
-    return index <= status.deployedUpTo;
+    return status !== undefined && index <= status.deployedUpTo;
   }
 
   #enter(next: State): void {

@@ -207,8 +207,6 @@ export class Resync implements PeerSubscriber {
     if (found === undefined) throw new BadChangeError(`the cluster has no member ${from}`);
     const [, status] = found;
     if (status === undefined) throw new BadChangeError(`member ${from} does not respond: start it, or choose another`);
-    if (status.resync === undefined)
-      throw new BadChangeError(`member ${from} runs an earlier release of metalraft: upgrade it`);
     if (status.canSendState === true) return;
     throw new BadChangeError(
       `member ${from} cannot send its state, because it has none yet, is stuck or runs the wrong program: ` +

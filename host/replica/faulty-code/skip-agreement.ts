@@ -198,7 +198,7 @@ export class SkipAgreement implements PeerSubscriber {
   }
 }
 
-/** A peer's verdict on a request to skip a command. Releases before 0.7.0 give none, so it is inferred. */
+/** A peer's verdict on a request to skip a command. A peer that has not heard of the request gives none, so it is inferred. */
 function verdictIn({ code, resumedAt = 0, skipVerdicts }: ProgramStatus, index: number, seed: number): SkipVerdict {
   return skipVerdicts?.[`${index}.${seed}`] ?? (Math.max(code?.index ?? 0, resumedAt) >= index ? "finished" : "open");
 }

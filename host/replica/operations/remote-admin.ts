@@ -28,13 +28,13 @@ export interface ProgramView {
   readonly previous: "none" | "needed" | "unneeded";
   /** The reason for the member's standing. */
   readonly fault?: string | undefined;
-  /** The member's runtime, processor and database. Releases before 0.6.0 leave out this field and the later ones. */
+  /** The member's runtime, processor and database. */
   readonly platform?: MemberPlatform | undefined;
   readonly resync?: ResyncOrder;
   readonly unreadyReason?: string | undefined;
   /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference?: boolean;
-  /** The member's standing: what it may do now. Releases before 0.7.0 leave out this field and the later ones. */
+  /** The member's standing: what it may do now. */
   readonly standing?: StandingName;
   readonly skipped?: readonly SkippedHandler[];
   /** Why the member's release is not activated: its bundle is refused, or its migration fails, on any member. */
@@ -45,7 +45,7 @@ export interface ProgramView {
 export interface MemberView extends NodeReport {
   readonly diskDamaged: boolean;
   readonly corrupt: boolean;
-  /** The member's report on its program. Releases before 0.4.0 leave it out. */
+  /** The member's report on its program. */
   readonly program?: ProgramView;
 }
 
@@ -109,9 +109,7 @@ export class RemoteAdmin {
     } catch (error) {
       if (!(error instanceof PeerRequestError)) throw error;
       if (error.reason === "closed") throw new StoppedError("the replica has stopped", false);
-      if (error.reason !== "unsupported") throw new OutcomeUnknownError(`member ${member} does not respond`);
-      const message = `member ${member} runs an earlier release of metalraft: upgrade it`;
-      return { failure: { name: error.name, message, definite: true } };
+      throw new OutcomeUnknownError(`member ${member} does not respond`);
     }
   }
 

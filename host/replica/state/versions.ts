@@ -327,10 +327,6 @@ export class Versions {
   checkJoin(release: MachineVersion): string | undefined {
     const { active } = this;
     if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
-    if ((release.clusterVersion ?? ClusterVersion.V0_2) < Math.min(this.clusterVersion, ClusterVersion.V0_4))
-      return "all members run a later release of metalraft: upgrade it";
-    if (this.#hasRunStepwise && !release.isStepwise)
-      return "the cluster has run migrations that metalraft 1.0.0 cannot repeat: upgrade it";
     if (supports(release, active)) return checkMigrations(release.migrations, this.#machine.migrations);
     if (active.codeDigest !== undefined) return describeOtherCode(active);
     return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;

@@ -180,9 +180,8 @@ export class Upgrades implements LeaderDuties {
     const known = statuses.flatMap(([, status]) => status ?? []);
     const common = commonClusterVersion(known);
     if (2 * known.length <= statuses.length) throw new NotReadyError();
-    const isVersioned = common >= ClusterVersion.V0_3;
-    if (isVersioned) await this.#raise(common, signal);
-    const firstState = isVersioned ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
+    await this.#raise(common, signal);
+    const firstState = statuses.find(([, status]) => status?.hasFirstState === true)?.[0];
     const { bundle: _, ...withoutBundle } = this.#release;
     const release = common >= ClusterVersion.BUNDLES ? this.#release : withoutBundle;
     await this.#activate(release, signal, firstState === undefined ? {} : { firstState });
@@ -248,14 +247,12 @@ export class Upgrades implements LeaderDuties {
     return this.#options.monitor.statuses().some(([, status]) => status?.seesDifference === true);
   }
 
-  /** The members that hold an activation up. A member of 0.2.0 cannot rehearse. */
+  /** The members that hold an activation up. */
   #awaited(wanted: MachineVersion): NodeId[] {
-    const migrates = this.#context.interpreter.versions.migratesTo(wanted.version);
     const isReady = (status: ProgramStatus | undefined) =>
       status !== undefined &&
       supports(status.release, wanted) &&
-      (wanted.bundle === undefined || status.bundleState === "fit") &&
-      (!migrates || commonClusterVersion([status]) >= ClusterVersion.V0_3);
+      (wanted.bundle === undefined || status.bundleState === "fit");
     return this.#options.monitor.statuses().flatMap(([member, status]) => (isReady(status) ? [] : [member]));
   }
 
@@ -264,8 +261,7 @@ export class Upgrades implements LeaderDuties {
   }
 
   #activate(release: MachineVersion, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
-    // Only a founding does not wait for all members. One of 1.0.0 that comes later stops at a stepwise activation.
-    const mayStep = more.firstState === undefined && this.#releases().every(({ isStepwise }) => isStepwise);
+    const mayStep = more.firstState === undefined;
     const activation = this.#context.interpreter.versions.activationOf(release, mayStep);
     const state = { name: "activating", isRehearsed: this.#state.name === "rehearsing" } as const;
     return this.#within(state, signal, () => this.#propose(encodeActivation({ ...activation, ...more }), signal));

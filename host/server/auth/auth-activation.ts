@@ -18,7 +18,7 @@ import { ClusterError } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf, isMajority } from "../cluster/served-node.js";
 import type { MemberResponse } from "../environment/member-client.js";
-import { ACCESS_PATH, USERS_PATH } from "../net/http/forwarded-paths.js";
+import { USERS_PATH } from "../net/http/forwarded-paths.js";
 import type { Route } from "../net/http/route.js";
 
 /** A node's durable record of whether its cluster may have users. */
@@ -36,8 +36,6 @@ export interface AuthActivationOptions {
   readonly memory: UsersMemory;
   /** This node's auth store. */
   readonly authStore: () => AuthStore;
-  /** Whether the cluster has an identity, and so no member of a release that makes no records. */
-  readonly isUpgraded: () => boolean;
   /** Called while users are being turned on, with the members that have not recorded it. */
   readonly onUnrecorded: (ids: readonly number[]) => void;
 }
@@ -45,7 +43,6 @@ export interface AuthActivationOptions {
 /** The time limit for a member's response, in ms. It may have to write to its disk. */
 const RESPONSE_MS = 1000;
 /** The status with which a release without {@link USERS_PATH} responds. */
-const NOT_FOUND = 404;
 
 export class AuthActivation {
   /** The route at which other members read this node's record of users, or ask it to make one. */
@@ -144,10 +141,7 @@ export class AuthActivation {
     const response = await this.#send(leader, question(USERS_PATH));
     const isOpen = fieldOf(response, "open");
     if (isOpen !== undefined) return isOpen === true;
-    if (response?.status !== NOT_FOUND) return await this.#askOverRaft(leader, RequestKind.HAS_NO_USERS);
-    // A leader of an older release prepares nobody. The first release has no users at all.
-    const status = (await this.#send(leader, question(ACCESS_PATH)))?.status;
-    return status === 200 || status === NOT_FOUND;
+    return await this.#askOverRaft(leader, RequestKind.HAS_NO_USERS);
   }
 
   /** Asks a member over the Raft connection, which may work although its HTTP address leads elsewhere. */
@@ -182,12 +176,12 @@ export class AuthActivation {
 
   /**
    * Has one member record that the cluster may have users.
-   * @returns whether the member has recorded it, or is of an earlier release: see {@link completeRecords}
+   * @returns whether the member has recorded it
    */
   async #recordAt(id: number): Promise<boolean> {
     if (id === this.options.node.status.id) return await this.#record();
     const response = await this.#send(id, { ...question(USERS_PATH), method: "POST" });
-    return fieldOf(response, "id") === id || (response?.status === NOT_FOUND && !this.options.isUpgraded());
+    return fieldOf(response, "id") === id;
   }
 
   #record(): Promise<boolean> {

@@ -269,8 +269,7 @@ export class RemoteAuthorizer {
     const { body, status } = outcome.response;
     if (status === 200 && memory.hasUsers && !isLeader && JSON.parse(body.toString()).users === false)
       throw new Error("a follower that knows of no users may have missed them");
-    // The first release has neither this route nor users.
-    if (status === 200 || (status === 404 && !memory.hasUsers)) return "allowed";
+    if (status === 200) return "allowed";
     if (status === UNAVAILABLE && !memory.hasUsers) await activation.learnFrom(address, RESPONSE_MS);
     // Any user may log in, so 403 to that question is a refusal of the host name.
     if (status !== 401 && (status !== 403 || target === ACCESS_PATH))

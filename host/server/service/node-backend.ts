@@ -104,11 +104,7 @@ export class NodeBackend implements StoreBackend {
 
   leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined> {
     const work = new OwnWork("question", question(`${LEASE_PATH}?id=${id}`), limits, async () => own(), this.#caller);
-    const left = this.#options.router.call(work, (json) => (json as { left?: number }).left);
-    // A leader of an older release lacks the route.
-    return left.catch((error: unknown) =>
-      error instanceof ClusterError && error.code === "not found" ? own() : refuse(error),
-    );
+    return this.#options.router.call(work, (json) => (json as { left?: number }).left).catch(refuse);
   }
 
   /** Puts a request, with its guard if it has one, into the log, on the leader. */

@@ -48,7 +48,6 @@ export const CI_LIST = {
   "tests/e2e/boards/released-data.test.ts": 5,
   "tests/e2e/library/released-types.long.test.ts": 10,
   "tests/e2e/upgrade/replicas.test.ts": 160,
-  "tests/e2e/upgrade/migrations.test.ts": 20,
   "tests/host/groups/damage.long.test.ts": 20,
   // The package and the starter
   package: 105,

@@ -43,7 +43,7 @@ export const PacketType = {
   FETCH_RESPONSE: 0x43,
   /**
    * An *offer* repeats a payload's length while nothing is fetched. A receiver that lacks the first fragment then
-   * fetches it. Releases up to 1.2.0 ignore offers.
+   * fetches it.
    */
   OFFER_REQUEST: 0x44,
   OFFER_RESPONSE: 0x45,
@@ -52,7 +52,6 @@ export const PacketType = {
 /**
  * The kind of a *probe*: an empty request with the id of an earlier one. A peer ignores it while it is receiving or
  * handling that request, and otherwise responds with UNSUPPORTED. So that response shows that a packet was lost.
- * A repeated probe is followed by a FETCH_RESPONSE with offset and payload length 0, which only older releases serve.
  */
 export const PROBE_KIND = 0;
 

@@ -140,11 +140,9 @@ export class Requester {
     });
   }
 
-  #probe({ hasProbed, request }: Call): void {
+  #probe({ request }: Call): void {
     const probe = { ...request, code: PROBE_KIND, payload: EMPTY };
     this.#channel.sendFragment(probe, 0);
-    // Up to 1.1.0, a peer that keeps a response ignores probes. A fetch makes it send the first fragment again.
-    if (hasProbed) this.#channel.sendFragment({ ...probe, type: PacketType.FETCH_RESPONSE }, 0);
   }
 
   #error(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {

@@ -23,7 +23,7 @@ const ROWS = [
   ["first-fragment-is-sent-once", "A payload is offered until it is fetched.",
     "host/transport/requests/channel.ts", "payload.length <= fragmentBytes) return", "fragmentBytes > 0) return"],
   ["copy-waits-after-each-piece", "One response carries many pieces of a state.",
-    TRANSFER, "if (!wantsBatch) return next.value;", "if (bytes === 0) return next.value;"],
+    TRANSFER, "if (!isBatch) return next.value;", "if (bytes === 0) return next.value;"],
   ["join-ignores-the-round-trip", "A distant leader gets the time that a change needs.",
     "host/member/context.ts", "ROUND_TRIPS_OF_A_CHANGE = 4", "ROUND_TRIPS_OF_A_CHANGE = 0"],
 ] as const;

@@ -161,8 +161,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-serves-with-a-wrong-previous",
     rule: "A member whose previous has other outcomes than the deployed program serves no calls.",
     file: "host/replica/divergence/previous-guard.ts",
-    text: "return index <= status.deployedUpTo;",
-    instead: "return index > status.deployedUpTo;",
+    text: "index <= status.deployedUpTo;",
+    instead: "index > status.deployedUpTo;",
     ...FOUND_BY_REPLICAS,
   },
   {

@@ -34,10 +34,10 @@ it.each(["", '" "', '"/data', "“/data”", "/data # the volume", "/data\rID=2"
   await expect(settingsWith({ DATA })).rejects.toThrow(/^DATA /);
 });
 
-it("an older project copies the files of a deployment and of the login from the package", async () => {
+it("an older project copies the files of the login from the package", async () => {
   const reader = new Reader();
-  await reader.type(snippet("reference/older-releases", "cp -R"), snippet("login", "cp -R"));
-  const copied = ["deploy/app.service", ".dockerignore", "src/login/auth.ts", "changes.diff"];
+  await reader.type(snippet("login", "cp -R"));
+  const copied = ["src/login/auth.ts", "changes.diff"];
   expect(copied.filter((path) => existsSync(join(reader.directory, path)))).toEqual(copied);
 });
 

@@ -17,11 +17,6 @@ function member(bundle: string | undefined, activeBundle: string, more: Partial<
   return { version: 1, activeVersion: 1, previous: "none", standing: "sound", bundle, activeBundle, ...more };
 }
 
-function ofRelease6(program: ProgramView): ProgramView {
-  const { standing: _, ...rest } = program;
-  return rest;
-}
-
 const DONE = member(NEW, NEW);
 const PREPARING = member(NEW, NEW);
 const WAITING = member(NEW, "old");
@@ -37,8 +32,6 @@ test.each([
   ["the rest of a rollback", [DONE, member("bad", NEW, { bundleRefusal: "refused" })], "member 2 has bundle bad"],
   ["a correction, whatever has failed before it", [WAITING, FAILED], "member 2 has bundle bad"],
   ["a replay", [member(NEW, NEW, { standing: "starting", unreadyReason: "replay" })], "member 1 is not ready: replay"],
-  ["a replay of 0.6.0", [ofRelease6(member(NEW, NEW, { unreadyReason: "replay" }))], "member 1 is not ready: replay"],
-  ["an activation of 0.6.0", [ofRelease6(WAITING)], "reports a failed migration only in its notices"],
   ["members that differ", [member(NEW, "old", { seesDifference: true })], "the members differ"],
   ["a stalled member", [member(NEW, "old", { standing: "stalled", fault: "it hangs" })], "not active yet; it hangs"],
 ])("rollout waits for %s", (_, programs, obstacle) => {
@@ -46,9 +39,9 @@ test.each([
 });
 
 test("rollout ends when the bundle is active everywhere, and fails as soon as one member with it knows why not", () => {
-  expect(check(DONE, ofRelease6(DONE), member(NEW, NEW, { standing: "behind" }))).toBeUndefined();
+  expect(check(DONE, member(NEW, NEW, { standing: "behind" }))).toBeUndefined();
   expect(() => check(undefined, { ...FAILED, bundle: NEW })).toThrow("migrate has failed");
-  expect(() => check(FAILED, ofRelease6({ ...WAITING, bundleRefusal: "a column" }))).toThrow("a column");
+  expect(() => check(FAILED, { ...WAITING, bundleRefusal: "a column" })).toThrow("a column");
 });
 
 /** Each request for node 1's own status takes the next step, and the last one stays. A number is the HTTP status of an error. */
@@ -110,10 +103,9 @@ test("status shows the standings, each reason against a release once, and the ha
     { ...refused, bundleRefusal: "a column is missing", skipped },
     { ...refused, standing: "behind", skipped: skipped.slice(0, 1) },
     { ...FAILED, activationFailure: "migrate has failed:\nforged line" },
-    ofRelease6(WAITING),
   ]);
   const shown = await responseOf(["status", ...node]);
-  expect(shown).toContain("\nstandings: node 1 sound, node 2 behind, node 3 sound, node 4 unknown\n");
+  expect(shown).toContain("\nstandings: node 1 sound, node 2 behind, node 3 sound\n");
   expect(shown.split("which is not active\n").at(-1)?.split("\n")).toEqual([
     "a column is missing",
     expect.stringMatching(/^migrate has failed:.+forged line$/),

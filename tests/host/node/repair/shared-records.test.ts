@@ -1,7 +1,6 @@
 /** Logs of earlier releases, in which the entries of a batch share a record and a checksum. */
 
 import { expect, test } from "vitest";
-import { decodeJson, encodeJson, type Holdings, respond } from "../../../../host/node/repair/protocol.js";
 import { joinRecords } from "../../storage/falsify.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";
 import { DiskCluster, LOG } from "./disk-cluster.js";
@@ -57,12 +56,4 @@ test("a batch that is damaged on all nodes is reported as lost", async () => {
   await cluster.start(1, 2, 3);
   await cluster.until(() => cluster.ids.every((id) => cluster.said(id, "entries-lost").length > 0));
   expect(cluster.leaderNow).toBeUndefined();
-});
-
-test("a member of release 0.2.0 that asks for fragments gets an empty list", async () => {
-  const unused = () => Promise.reject(new Error("no data is read"));
-  const holdings: Holdings = { admits: () => true, inventory: unused, entries: unused, snapshot: unused };
-  const snapshots = { edition: 0, isUnchanged: () => true };
-  const request = encodeJson({ get: "fragments", index: 8 });
-  expect(decodeJson(await respond(holdings, snapshots, request, 2, () => true))).toEqual([]);
 });

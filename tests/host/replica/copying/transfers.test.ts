@@ -89,7 +89,8 @@ describe("a sender", () => {
   const fetch = async (piece: number, transfer = 0.5) => {
     const request = encodeData({ transfer, piece, index: 0 });
     const { requests } = cluster.member(2).node;
-    return decodeData(await cluster.settle(requests.request(1, RequestKind.STATE, request, { timeout: 200 })));
+    const reply = decodeData(await cluster.settle(requests.request(1, RequestKind.STATE, request, { timeout: 200 })));
+    return Object(reply).response ?? reply;
   };
   const begin = async () => {
     cluster = new Copies(2);

@@ -1,8 +1,6 @@
 /** Peer requests on links of limited bandwidth, in virtual time. */
 
-import { expect, it, onTestFinished, vi } from "vitest";
-import { Header } from "../../../../host/core/abi.js";
-import { decodePacket, encodePacket, PacketType, PROBE_KIND } from "../../../../host/transport/requests/format.js";
+import { expect, it, onTestFinished } from "vitest";
 import { PeerRequests, RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { LostRequestError, type RequestOptions } from "../../../../host/transport/requests/requester.js";
 import { Line } from "../../../../sim/host-world/kernel/line.js";
@@ -95,21 +93,6 @@ it("a lost fragment is fetched again while the others go on", async () => {
   expect(await ask(1)).toBe(600_000);
   expect(performance.now()).toBeLessThan(600_000 / 125 + 3 * 150);
   expect(traffic.bytes).toBeLessThan(1.02 * 600_000);
-});
-
-it("a lost first fragment is fetched again from a peer that knows no probes, like 1.1.0", async () => {
-  const { ask, responder, traffic } = link(10, 150, 600_000);
-  const receive = responder.receive.bind(responder);
-  vi.spyOn(responder, "receive").mockImplementation((bytes) => {
-    const packet = decodePacket({ cluster: 7n, group: 0, id: 2 }, bytes);
-    if (packet?.code !== PROBE_KIND) return receive(bytes);
-    // Such a peer does not look at the kind of a request that it has, or at the length in a fetch.
-    const ignored = packet.type === PacketType.REQUEST ? { code: RequestKind.APPLICATION } : { total: 600_000 };
-    return receive(encodePacket({ cluster: 7n, group: 0, id: 1 }, { ...packet, ...ignored, peer: 2 }));
-  });
-  // It makes no offers either.
-  traffic.drops = (packet, bytes) => packet === 2 || bytes[Header.kind] === PacketType.OFFER_RESPONSE;
-  expect(await ask(1, { probeInterval: 500, idleTimeout: 2000 })).toBe(600_000);
 });
 
 it("the caller's timeout ends a transfer that advances, and silence ends any other", async () => {
