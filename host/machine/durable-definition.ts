@@ -22,8 +22,8 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
 export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   extends BaseDefinition<C, Q, Store, I, S> {
   /**
-   * With `sqliteStore`: rolls back a command that throws. By default, statements before the error keep their effect.
-   * This changes what commands do, so enabling it on a running cluster needs a new `version`.
+   * With `sqliteStore`: whether a command that throws is rolled back; default true. With false, statements before the
+   * error keep their effect. Without bundles, changing it on a running cluster needs a new `version`.
    */
   readonly atomic?: boolean;
   /**

@@ -83,6 +83,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     initial: (store) => after(definition.initial?.(store), store),
     isDurable: true,
     isAtomic: checkAtomic(definition),
+    isAtomicByDefault: definition.atomic === undefined && ISOLATION in definition,
     strict,
     digest,
     migrations,
@@ -90,7 +91,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     initialColumns(directory, onOpened) {
       const read = (kind?: "trial bootstrap" | "migration") => initialColumnsOf(definition, kind, directory, onOpened);
       if (machine.needsSteps?.(0) !== true) return read();
-      // Release 1.0.0 has run and checked several scripts as one, and a list that has run cannot be corrected.
+      // A cluster may have run and checked several scripts as one, and a list that has run cannot be corrected.
       return read("trial bootstrap").catch((error: unknown) =>
         isAboutKeys(error) ? read("migration").catch(() => Promise.reject(error)) : Promise.reject(error),
       );
@@ -125,7 +126,7 @@ function expandMigrations<Store, C, Q>(given: DurableDefinition<Store, C, Q>) {
 }
 
 function checkAtomic(definition: { readonly name: string; readonly atomic?: unknown }): boolean {
-  const { atomic = false, name } = definition;
+  const { atomic = ISOLATION in definition, name } = definition;
   if (typeof atomic !== "boolean")
     throw new TypeError(`atomic of machine "${name}" is ${kindOf(atomic)}: give true or false`);
   if (!atomic || ISOLATION in definition) return atomic;

@@ -17,7 +17,7 @@ export interface QueryContext<Caller = unknown> {
   readonly caller?: Caller | undefined;
 }
 
-/** The only sources of time and randomness that a command may use. They are the same on all members. */
+/** The third argument of a command. Its time and its random values are the same on all members. */
 export interface CommandContext<Caller = unknown> extends QueryContext<Caller> {
   /** The leader's wall-clock time when it accepted the command, in ms since the Unix epoch. It never decreases. */
   readonly now: number;
@@ -25,6 +25,11 @@ export interface CommandContext<Caller = unknown> extends QueryContext<Caller> {
   readonly index: number;
   /** Returns a pseudo-random number in [0, 1). Do not use it for secrets: anyone with the log can reproduce it. */
   random(): number;
+  /**
+   * Returns a new random UUID. Only those who can read the cluster's data can predict it.
+   * @example orders.set(context.uuid(), order)
+   */
+  uuid(): string;
 }
 
 // Declared as methods, so that a handler may give its input a narrower type.
@@ -138,6 +143,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly isDurable?: boolean;
   /** Whether a command that throws changes nothing. The machine's store then has `CommandIsolation`. */
   readonly isAtomic?: boolean;
+  /** Whether `isAtomic` is only the default, which does not hold for entries below `ClusterVersion.PINNED`. */
+  readonly isAtomicByDefault?: boolean;
   /** Set for a strict SQLite machine. The names of the tables that may differ are sorted, and in lower case. */
   readonly strict?: { readonly except: readonly string[] } | undefined;
   /** The list of migrations. Set only for a SQLite machine with the option `migrations`. */
@@ -253,7 +260,7 @@ export interface Durability {
 
 /**
  * The kind of a transaction in a store with {@link CommandIsolation}. A rehearsal is a migration that is rolled back.
- * "verbatim" is for an entry that members of 0.2.0 have applied too: its statements run as they did there. "stepwise"
+ * "verbatim" is for an entry of cluster version 1: its statements reach the driver unchanged. "stepwise"
  * is a migration that runs the scripts of `migrations` one by one, as each rehearsal does. "bootstrap" does so in a new
  * database, and "trial bootstrap" in one that only checks the list.
  */

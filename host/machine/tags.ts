@@ -9,6 +9,8 @@ import { handlerOf, isPromise, type Machine } from "./machine.js";
 
 export type CallTags = readonly string[] | "everything";
 
+type TaggedMachine = Pick<Machine, "isAtomic" | "tags">;
+
 /** A call whose tags are needed. The tag function gets these values themselves, so they must be copies. */
 export interface TaggedCall {
   readonly name: string;
@@ -24,7 +26,7 @@ export interface TaggedCall {
  * @param machine the version whose handler runs the call
  * @param onError called if the tag function throws, or returns no list of strings
  */
-export function tagsOf(machine: Machine, call: TaggedCall, onError?: (error: unknown) => void): CallTags {
+export function tagsOf(machine: TaggedMachine, call: TaggedCall, onError?: (error: unknown) => void): CallTags {
   const { caller, input, name, outcome } = call;
   const tagFunction = machine.tags && handlerOf(machine.tags, name);
   if (tagFunction === undefined) return "everything";
@@ -38,7 +40,7 @@ export function tagsOf(machine: Machine, call: TaggedCall, onError?: (error: unk
 }
 
 /** Whether a failed command was undone. One whose result is not plain data fails after it has taken effect. */
-function isUndone({ isAtomic }: Machine, error: unknown): boolean {
+function isUndone({ isAtomic }: TaggedMachine, error: unknown): boolean {
   return isAtomic === true && !(isError(error) && error.name === "DataError");
 }
 

@@ -17,8 +17,19 @@ export interface MemberRuntime extends Runtime {
   now(): number;
   /** The time of day, in ms since 1970. It can jump in both directions: never measure a duration with it. */
   timeOfDay(): number;
+  /** The newest cluster version that a replica offers. Simulators set it, to play an earlier release. */
+  readonly maxClusterVersion?: number | undefined;
   /** Detects a test's fake timers that stand still. See base/fake-timers.ts. */
   checkTimers?(): Promise<unknown> | undefined;
+}
+
+const pool = new Uint32Array(512);
+let unused = 0;
+
+/** Like `Math.random` with 32 bits, but unpredictable. A cluster's secret and the seeds of its entries come from it. */
+export function secureRandom(): number {
+  if (unused === 0) unused = crypto.getRandomValues(pool).length;
+  return (pool[--unused] as number) / 2 ** 32;
 }
 
 export const PROCESS_RUNTIME: MemberRuntime = {

@@ -81,7 +81,7 @@ export class ProgramGuards {
     const platforms = new Platforms(context);
     const replacement = new StateReplacement(context, monitor);
     this.#context = context;
-    this.#release = versionOf(context.machine);
+    this.#release = versionOf(context.machine, context.runtime.maxClusterVersion);
     this.#clock = new ClusterClock(context);
     this.#options = options;
     this.#lag = new ApplyLag(context, monitor);
@@ -114,7 +114,13 @@ export class ProgramGuards {
         onChecked: () => void monitor.round(),
         snapshotSoon: () => void replacement.snapshotSoon(),
       });
-    this.upgrades = new Upgrades(context, { monitor, rehearsals, bundles: this.bundles, propose: options.propose });
+    this.upgrades = new Upgrades(context, {
+      monitor,
+      rehearsals,
+      clock: this.#clock,
+      bundles: this.bundles,
+      propose: options.propose,
+    });
     this.previous = new PreviousGuard(context, {
       ...options,
       isActivating,

@@ -178,7 +178,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const keyLimiter = new KeyLimiter(node, interpreter);
     const forwarding = new Forwarding(node, runtime, keyLimiter, electionTimeout / 2, () => this.#guards.stampTime());
     this.#forwarding = forwarding;
-    const propose = (entry: Uint8Array) => forwarding.propose(entry);
+    const propose = (entry: Uint8Array, time?: number) => forwarding.propose(entry, time);
     const guards = this.#createGuards(propose, snapshots, stalls);
     this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, guards.earlierPrograms);

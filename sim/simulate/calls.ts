@@ -1,6 +1,7 @@
 /** A call of a command or a query, as solo runs and cluster runs both have it. */
 
 import { copyData } from "../../host/machine/codec.js";
+import { Pin } from "../../host/machine/pin.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 
@@ -64,6 +65,16 @@ export function lazyRandom(seed: number, onFirstDraw?: () => void): () => number
     if (random === undefined) onFirstDraw?.();
     random ??= new Random(seed);
     return random.float();
+  };
+}
+
+/** Makes `context.uuid` for a call. Like its random numbers, the ids follow from the call's seed alone. */
+export function lazyUuid(seed: number, onFirstDraw?: () => void): () => string {
+  let pin: Pin | undefined;
+  return () => {
+    if (pin === undefined) onFirstDraw?.();
+    pin ??= new Pin("simulate", { index: 0, seedLow: seed, seedHigh: 0, time: 0 });
+    return pin.uuid("context.uuid");
   };
 }
 

@@ -52,7 +52,6 @@ export type SqliteStore<Database> = Pick<
  * const jobs = defineDurableMachine({
  *   name: "jobs",
  *   ...sqliteStore((file) => new Database(file)),
- *   atomic: true,
  *   strict: true,
  *   migrations: ["CREATE TABLE jobs (body TEXT)"],
  *   commands: { push: (db, body: string) => db.prepare("INSERT INTO jobs VALUES (?)").run(body).changes },

@@ -394,9 +394,9 @@ export class Submitter implements SessionClient {
 
 /** Says which release an entry needs, if the cluster's version is older; otherwise undefined. */
 function checkRelease(entry: Uint8Array, clusterVersion: number): string | undefined {
-  if (clusterVersion >= ClusterVersion.V0_4) return undefined;
+  if (clusterVersion >= ClusterVersion.CALLERS) return undefined;
   if (hasCaller(entry)) return "a command with a caller needs metalraft 0.4.0";
   const kind = kindOfEntry(entry);
-  if (kind === EntryKind.COMMAND || clusterVersion >= ClusterVersion.V0_3) return undefined;
+  if (kind === EntryKind.COMMAND || clusterVersion >= ClusterVersion.KEYS) return undefined;
   return `a command ${kind === EntryKind.KEYED_COMMAND ? "with a key" : "of a client"} needs metalraft 0.3.0`;
 }

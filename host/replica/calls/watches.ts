@@ -244,8 +244,9 @@ export class Watches implements ChangeListener {
   /** The tags of a call. `response` is its encoded outcome, if the call is a command. */
   #tagsOf({ caller, input, name }: EncodedQuery, response?: Uint8Array): CallTags {
     const { handlers, interpreter } = this.options;
-    const { machine } = interpreter.versions;
-    if (machine.tags === undefined) return "everything";
+    const { isAtomic, machine: code } = interpreter.versions;
+    if (code.tags === undefined) return "everything";
+    const machine = { tags: code.tags, isAtomic };
     const call = { name, input: decodeData(input), caller: caller && decodeData(caller) };
     const onError = (error: unknown) => handlers.tagsFailed(name, error);
     return tagsOf(machine, response === undefined ? call : { ...call, outcome: decodeOutcome(response) }, onError);

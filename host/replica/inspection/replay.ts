@@ -6,11 +6,11 @@ import { callQuery, handlerOf, type Machine, type StateStore } from "../../machi
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { expectMigrations, readMigrations } from "../../machine/sqlite/schema/migration-list.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
-import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { PROCESS_RUNTIME, secureRandom } from "../../member/runtime.js";
 import { backupOfState } from "../copying/state-backup.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
 import type { BundleCode } from "../state/bundles.js";
-import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
+import { drawSecret, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, encodeActivation } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
@@ -137,7 +137,7 @@ export class Replay {
   upgrade(): Promise<void> {
     const { index, versions } = this.#interpreter;
     // A leader raises it first, and it decides how a store runs migrations.
-    versions.clusterVersion = NEWEST_CLUSTER_VERSION;
+    versions.raise(NEWEST_CLUSTER_VERSION, drawSecret(secureRandom));
     const activation = versions.activationOf(versionOf(this.options.machine), true);
     return this.#apply([{ index: index + 1, bytes: encodeActivation(activation) }]);
   }

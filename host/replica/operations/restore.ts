@@ -124,8 +124,10 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
 /** A backup's head without the code that ran before it. With bundles, the new cluster activates its own first. */
 function withoutCode(head: Head, machine: Machine): Head {
   const { bundle, ...versions } = head.versions;
-  if (machine.bundle === undefined)
-    return bundle === undefined ? head : { ...head, format: ClusterVersion.V0_4, versions, skipRules: [] };
+  if (machine.bundle === undefined) {
+    const format = head.format < ClusterVersion.PINNED ? ClusterVersion.CALLERS : head.format;
+    return bundle === undefined ? head : { ...head, format, versions, skipRules: [] };
+  }
   if (versions.stateVersion > machine.version) {
     const hint = `restore it with a bundle of version ${versions.stateVersion} or higher`;
     throw new StorageError(

@@ -101,7 +101,11 @@ export class StartSteps implements StartHooks {
   async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
     const { lifecycle, membership, parts } = this.options;
     const { replaces, signal, timeout = DEFAULT_TIMEOUT } = parts;
-    const request = { address: join.address, replaces, release: versionOf(this.context.machine) };
+    const request = {
+      address: join.address,
+      replaces,
+      release: versionOf(this.context.machine, this.context.runtime.maxClusterVersion),
+    };
     if (membership.isVoter) {
       void membership.findCluster((signal) => join.contact(signal));
       if (replaces !== undefined) void membership.confirmPromotion(request);

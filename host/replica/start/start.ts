@@ -7,7 +7,7 @@ import { SHARED_CONTEXT } from "../../base/system.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
-import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { PROCESS_RUNTIME, secureRandom } from "../../member/runtime.js";
 import { OtherMembersError } from "../../node/owner.js";
 import { MemoryStorage } from "../../storage/memory.js";
 import { MemorySnapshotStore } from "../../storage/snapshot/memory.js";
@@ -224,7 +224,7 @@ async function assemble(
       parts.release?.();
     },
     timers: new RealTimers(),
-    runtime: PROCESS_RUNTIME,
+    runtime: { ...PROCESS_RUNTIME, random: secureRandom },
   }).catch((error: unknown) => {
     throw error instanceof OtherMembersError ? new RangeError(describeRefusal(id, error.stored, options)) : error;
   });

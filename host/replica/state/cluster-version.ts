@@ -1,25 +1,40 @@
 /**
- * The cluster version of replicas: the release of this library that all members run, as the log records it. It is independent of the machine's
- * version. An entry or a snapshot field that an earlier release would misread may be written only once the log has reached its version.
+ * The cluster version of replicas: the rules and formats that all members support, as the log records it. It is
+ * independent of the machine's version. An entry is always applied by the rules of the version that the log had reached
+ * before it, so a replay gives the same state in every release.
  */
 
 export const ClusterVersion = {
-  /** Release 0.2. It is also the version of a log without such an entry, and of a member that names none. */
-  V0_2: 1,
-  V0_3: 2,
-  /** Release 0.4: entries may have a caller, and an idempotency key equals its quoted form. */
-  V0_4: 3,
-  /** Activations and snapshots may name a bundle. Only members with a bundle offer it, so other clusters can go back to 0.5.0. */
+  /** The version of a log that has not raised it. */
+  FIRST: 1,
+  /** Idempotency keys and clients' sessions. A command's own SQL transactions become savepoints. */
+  KEYS: 2,
+  /** Entries may have a caller, and an idempotency key equals its quoted form. */
+  CALLERS: 3,
+  /** Activations and snapshots may name a bundle. */
   BUNDLES: 4,
+  /**
+   * The cluster has a secret. Handlers get their entry's clock and randomness (machine/pin.ts), and commands on SQLite
+   * are atomic by default.
+   */
+  PINNED: 6,
 } as const;
 
-export const NEWEST_CLUSTER_VERSION = ClusterVersion.BUNDLES;
+export const NEWEST_CLUSTER_VERSION = ClusterVersion.PINNED;
 
-/** The format of a snapshot with rules of METALRAFT_SKIP, which 0.6.0 must refuse. Its cluster version is BUNDLES, so the next one will be 6. */
+/** The format of a snapshot at {@link ClusterVersion.BUNDLES} with rules of METALRAFT_SKIP. No cluster version is 5. */
 export const SNAPSHOT_WITH_RULES = 5;
+
+const SECRET_WORDS = 8;
 
 /** Returns a cluster version, or throws if this release is too old for it. */
 export function checkClusterVersion(version: number): number {
   if (version <= NEWEST_CLUSTER_VERSION) return version;
   throw new Error(`the log or a snapshot has format ${version}: upgrade metalraft on this member`);
+}
+
+/** Draws a cluster's secret: 256 bits in hex. */
+export function drawSecret(random: () => number): string {
+  const word = () => ((random() * 2 ** 32) >>> 0).toString(16).padStart(8, "0");
+  return Array.from({ length: SECRET_WORDS }, word).join("");
 }

@@ -198,7 +198,7 @@ export class Deduplication {
       if (table.size === 0) this.#keys.delete(each);
     }
     const tableWith = (key: string) => [...this.#keys.values()].findLast((table) => table.has(key));
-    const forms = clusterVersion < ClusterVersion.V0_4 ? [given] : [given, otherFormOf(given)];
+    const forms = clusterVersion < ClusterVersion.CALLERS ? [given] : [given, otherFormOf(given)];
     const key = forms.find(tableWith) ?? given;
     const known = tableWith(key);
     if (known === undefined && isOff) return { entry: { ...entry, key: given, body: inputOf(entry) }, keep() {} };

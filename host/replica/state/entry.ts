@@ -2,7 +2,7 @@
  * The log entries of a replica. Little-endian.
  *
  *   offset 0   u8   0xA7; an entry that begins otherwise is not the replica's, and is ignored
- *          1   u8   format: 1, or 2 for a command with a caller, or 3 for a stepwise activation
+ *          1   u8   format: 1, or 2 for an entry with a caller, or 3 for a stepwise activation
  *          2   u8   an EntryKind
  *          3   u8   length of the name
  *          4   u32  seed, low word   \
@@ -19,12 +19,13 @@
 import { SlabAllocator } from "../../base/slab.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import type { CommandContext } from "../../machine/machine.js";
+import type { Pin } from "../../machine/pin.js";
 
 const MARK = 0xa7;
 const FORMAT = 1;
 /** The format of an entry that has a caller. It needs cluster version 3. */
 const FORMAT_WITH_CALLER = 2;
-/** The format of a stepwise activation, laid out like format 1. It stops 1.0.0, which would migrate differently. */
+/** The format of a stepwise activation, laid out like format 1. It stops a member that would migrate differently. */
 const FORMAT_STEPWISE = 3;
 const CALLER_LENGTH_BYTES = 4;
 const KIND = 2;
@@ -51,7 +52,10 @@ export const EntryKind = {
   ACTIVATE: 3,
   /** Sets the cluster's identity. Body: the new one, and the one that it replaces. */
   IDENTIFY: 4,
-  /** Raises the cluster version (cluster-version.ts). Body: the version. */
+  /**
+   * Raises the cluster version (cluster-version.ts). Body: the version. From version 6 on, the field of the caller has
+   * a secret for the cluster. Unlike the name and the body, that field appears in no listing and no error.
+   */
   CLUSTER_VERSION: 5,
   /** A command with an idempotency key, from cluster version 2 on. deduplication.ts describes its body. */
   KEYED_COMMAND: 8,
@@ -118,6 +122,11 @@ export function encodeActivation(activation: { readonly isStepwise?: true }): Ui
   return entry;
 }
 
+export function encodeClusterVersion(version: number, secret?: string): Uint8Array {
+  const field = secret === undefined ? undefined : encodeData(secret);
+  return encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(version), NO_NAME, field);
+}
+
 export function setSession(entry: Uint8Array, session: number, sequence: number, lowest: number): void {
   view.setFloat64(SESSION, session, true);
   view.setFloat64(SEQUENCE, sequence, true);
@@ -177,14 +186,19 @@ function nameOf(entry: Uint8Array, end: number): string {
 }
 
 /** The context of a command. Its random generator is part of the format: each release must draw the same numbers. */
-export function contextOf({ caller, seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
+export function contextOf({ caller, seedHigh, seedLow }: Entry, index: number, now: number, pin?: Pin): CommandContext {
   let counter = 0;
   const random = () => {
     const high = randomWord(seedLow, seedHigh, ++counter) >>> 5;
     const low = randomWord(seedLow, seedHigh, ++counter) >>> 6;
     return (high * 2 ** 26 + low) / 2 ** 53;
   };
-  return caller === undefined ? { now, index, random } : { now, index, random, caller: decodeData(caller) };
+  const uuid = pin === undefined ? refuseUuid : () => pin.uuid("context.uuid");
+  return caller === undefined ? { now, index, random, uuid } : { now, index, random, uuid, caller: decodeData(caller) };
+}
+
+function refuseUuid(): never {
+  throw new TypeError("context.uuid() needs this release of metalraft on all members: upgrade the others first");
 }
 
 function randomWord(seedLow: number, seedHigh: number, counter: number): number {

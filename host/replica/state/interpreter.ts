@@ -22,6 +22,7 @@ import {
   type MaybePromise,
   type TransactionKind,
 } from "../../machine/machine.js";
+import type { Origin } from "../../machine/pin.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
@@ -178,6 +179,8 @@ interface SnapshotHead {
   readonly deduplication?: true;
   readonly skipped?: Facts["skipped"];
   readonly skipRules?: readonly SkipRule[];
+  /** See `Versions.secret`. */
+  readonly secret?: string;
 }
 
 /** A member's view of a request to skip a command: it is a rule, the member has finished the command, or neither. */
@@ -233,7 +236,7 @@ export class Interpreter {
   constructor(options: InterpreterOptions) {
     this.#options = options;
     this.#storedIndex = options.storedIndex;
-    this.versions = new Versions(options);
+    this.versions = new Versions(options, () => this.#time);
     this.responses = options.responses;
     this.journal = options.journal ?? new OutcomeJournal();
     this.skips = options.skips ?? new Skips({ facts: {} });
@@ -329,7 +332,7 @@ export class Interpreter {
   }
 
   #transactionKind(kind: TransactionKind): TransactionKind {
-    return this.versions.clusterVersion < ClusterVersion.V0_3 ? "verbatim" : kind;
+    return this.versions.clusterVersion < ClusterVersion.KEYS ? "verbatim" : kind;
   }
 
   #interpret(bytes: Uint8Array, index: number): MaybePromise<void> {
@@ -347,7 +350,7 @@ export class Interpreter {
     if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
       this.#options.onVersionEntry?.(index, bytes);
     const body = decodeData(entry.body);
-    if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, index);
+    if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, this.#originOf(entry, index));
     if (entry.kind === EntryKind.REGISTER) {
       this.#sessions.register(index, this.#time);
       this.#notifications.push(() => this.#calls?.registered(body, index));
@@ -355,9 +358,13 @@ export class Interpreter {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
     } else if (entry.kind === EntryKind.CLUSTER_VERSION) {
-      this.versions.clusterVersion = Math.max(this.versions.clusterVersion, checkClusterVersion(body as number));
+      this.versions.raise(checkClusterVersion(body as number), entry.caller && (decodeData(entry.caller) as string));
       this.#notifications.push(() => this.#calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
+  }
+
+  #originOf({ seedHigh, seedLow }: Entry, index: number): Origin {
+    return { index, seedLow, seedHigh, time: this.#time };
   }
 
   /** Whether this member has finished a command, in any run. Its caller may have the result. */
@@ -405,15 +412,18 @@ export class Interpreter {
   /** A snapshot of everything but the machine's state, as of this call. The pieces are made on demand. */
   snapshotHead(): Generator<Uint8Array> {
     if (this.isAhead || this.hasFirstState) throw new Error("the machine's store is still ahead of the log");
+    const { clusterVersion, secret } = this.versions;
+    const skipRules = this.rules.inEffect;
     const head: SnapshotHead = {
-      format: this.versions.clusterVersion,
+      format: skipRules.length > 0 ? Math.max(clusterVersion, SNAPSHOT_WITH_RULES) : clusterVersion,
       index: this.index,
       time: this.#time,
       identity: this.identity,
       versions: this.versions.save(),
       sessions: concat([...this.#sessions.pieces()]),
       ...this.skips.save(this.index),
-      ...(this.rules.inEffect.length > 0 && { format: SNAPSHOT_WITH_RULES, skipRules: this.rules.inEffect }),
+      ...(skipRules.length > 0 && { skipRules }),
+      ...(secret !== undefined && { secret }),
     };
     const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
     const first = new FieldWriter();
@@ -444,7 +454,8 @@ export class Interpreter {
    * follows from them:
    *
    *   the machine's state, the version, the bundle      `Versions.load`; {@link #restoreStore} for the store's indexes
-   *   the time, the identity, the sessions, the keys    the head, and the frames after it
+   *   the cluster's version, secret and identity        the head
+   *   the time, the sessions, the keys                  the head, and the frames after it
    *   the skipped commands and the rules                the head. They also go into the record
    *   the cancelled activations                         the source's status, before the store changes
    *                                                     (copying/state-transfer.ts)
@@ -467,6 +478,7 @@ export class Interpreter {
     await this.openStore(head.index + 1);
     this.index = head.index;
     this.versions.clusterVersion = clusterVersion;
+    this.versions.secret = head.secret;
     this.identity = head.identity;
     this.#time = head.time;
     this.#sessions = sessions;
@@ -500,20 +512,21 @@ export class Interpreter {
     return this.#inTransaction(index, () => undefined, "command");
   }
 
-  #activate(activation: Activation, index: number): MaybePromise<void> {
+  #activate(activation: Activation, origin: Origin): MaybePromise<void> {
+    const { index } = origin;
     const failure = this.#options.failedActivations?.[index];
     if (failure === "cancelled") return this.skipActivation(index);
     // A store that was copied from a peer holds the activation already.
     if (failure !== undefined && index > this.#storedIndex)
       throw this.#activationError(activation, index, "the error came before this start");
     const loading = index > this.#storedIndex ? this.versions.loadCode(activation) : undefined;
-    if (loading !== undefined) return loading.then(() => this.#activate(activation, index));
+    if (loading !== undefined) return loading.then(() => this.#activate(activation, origin));
     const before = this.versions.active;
     const changesState = index > this.#storedIndex && activation.version > before.version;
     if (changesState) {
       this.#expectBundle(activation);
       const opening = this.versions.openStore(activation);
-      if (opening !== undefined) return opening.then(() => this.#activate(activation, index));
+      if (opening !== undefined) return opening.then(() => this.#activate(activation, origin));
     }
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
@@ -528,11 +541,7 @@ export class Interpreter {
     // The store may call it again.
     const activate = () => {
       revert();
-      return this.versions.activate(
-        activation,
-        changesState && !keepsStore,
-        index > this.journal.last ? index : undefined,
-      );
+      return this.versions.activate(activation, changesState && !keepsStore, origin, index > this.journal.last);
     };
     const fail = (error: unknown) => {
       this.#formerRelease = undefined;
@@ -581,7 +590,7 @@ export class Interpreter {
 
   /** Whether this member's store becomes the cluster's first state, when the cluster is founded. */
   #takesFirstState({ firstState }: Activation, index: number): boolean {
-    if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.V0_3) {
+    if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.KEYS) {
       throw new Error(
         "this member has an existing database in machine/, but the cluster was created without it. Either move the " +
           "database away, or create the cluster again with empty directories and start this member first",
@@ -685,7 +694,7 @@ export class Interpreter {
       throw new StateNeededError(reason, "add it");
     }
     const input = decodeData(entry.body);
-    const now = this.#time;
+    const origin = this.#originOf(entry, index);
     const handlers = this.#calls?.handlers;
     let runs = 0;
     let begun = 0;
@@ -696,7 +705,9 @@ export class Interpreter {
       begun = handlers?.now() ?? 0;
       if (handlers !== undefined) handlers.runningCommand = name;
       try {
-        return handler.call(machine.commands, state, own, contextOf(entry, index, now));
+        const pin = this.versions.pinOf(origin);
+        const context = contextOf(entry, index, origin.time, pin);
+        return this.versions.runPinned(pin, () => handler.call(machine.commands, state, own, context));
       } finally {
         if (handlers !== undefined) handlers.runningCommand = undefined;
         blockedMs = (handlers?.now() ?? 0) - begun;
@@ -741,7 +752,7 @@ export class Interpreter {
   ): MaybePromise<void> {
     if (durability.isolation !== undefined) {
       this.#isolatedIndex = index;
-      const isAtomic = this.versions.machine.isAtomic === true;
+      const { isAtomic } = this.versions;
       const command = { entry, index, kind: this.#transactionKind("command"), isAtomic };
       return executeIsolated(command, run, durability, this.journal, beforeCommit).then((execution) =>
         this.#complete(entry, index, keep, execution),
@@ -775,7 +786,7 @@ export class Interpreter {
 
   #describe(entry: Entry, index: number, response: Uint8Array): AppliedCommand {
     const { name, sequence, session } = entry;
-    const now = this.#time;
+    const origin = this.#originOf(entry, index);
     return {
       index,
       name,
@@ -786,7 +797,7 @@ export class Interpreter {
       version: this.versions.machine.version,
       session,
       sequence,
-      context: () => contextOf(entry, index, now),
+      context: () => contextOf(entry, index, origin.time, this.versions.pinOf(origin)),
     };
   }
 }

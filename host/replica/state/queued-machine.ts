@@ -245,7 +245,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     // A database may not allow a query beside the statements of a snapshot.
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
     const restoration = this.#restoration;
-    const former = clusterVersion < ClusterVersion.V0_3 ? store.formerComparedState?.(resume) : undefined;
+    const former = clusterVersion < ClusterVersion.KEYS ? store.formerComparedState?.(resume) : undefined;
     try {
       yield* former ?? store.comparedState?.(resume, machine.digest) ?? [];
     } catch (error) {

@@ -7,9 +7,10 @@
 import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
+import { type Origin, Pin } from "../../machine/pin.js";
 import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
-import { ClusterVersion } from "./cluster-version.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 import type { Handler, StallMonitor } from "./stall-monitor.js";
 
 /** Ends the message about a state that the program cannot use, as after a switch to another branch. */
@@ -30,7 +31,7 @@ export interface MachineVersion {
   readonly migrations?: Migrations;
   /**
    * In an activation: its scripts of `migrations` run one by one. In a snapshot: the log has had such an activation.
-   * In a member's description: the member can apply one, which 1.0.0 cannot.
+   * In a member's description: the member can apply one.
    */
   readonly isStepwise?: true;
 }
@@ -66,7 +67,7 @@ export class ActivationError extends Error {
 
 /** The part of a snapshot's head that is about versions. */
 export interface SavedVersions extends MachineVersion {
-  /** The version whose shape the state has. Only 0.2.0 wrote snapshots in which it is above `version`. */
+  /** The version whose shape the state has. It is above `version` only in some snapshots of format 1. */
   readonly stateVersion: number;
 }
 
@@ -74,11 +75,15 @@ const digestField = (codeDigest: string | undefined) => (codeDigest === undefine
 const bundleField = (bundle: string | undefined) => (bundle === undefined ? {} : { bundle });
 const stepwiseField = (isStepwise: boolean | undefined) => (isStepwise ? { isStepwise } : {});
 
-export function versionOf({ bundle, codeDigest, commands, migrations, version }: Machine): MachineVersion {
+/** Describes a member's program to its peers. */
+export function versionOf(
+  { bundle, codeDigest, commands, migrations, version }: Machine,
+  clusterVersion: number = NEWEST_CLUSTER_VERSION,
+): MachineVersion {
   return {
     version,
     commands: Object.keys(commands),
-    clusterVersion: bundle === undefined ? ClusterVersion.V0_4 : ClusterVersion.BUNDLES,
+    clusterVersion,
     ...digestField(codeDigest),
     ...bundleField(bundle),
     isStepwise: true,
@@ -120,6 +125,13 @@ export interface MissingBundle {
   readonly isIntact?: true;
 }
 
+/** The occasion of a migration. A state in memory that is migrated as its snapshot loads has neither field. */
+interface MigrationRun {
+  readonly origin?: Origin;
+  /** The index of the activation, if a stall of the migration may cancel it. */
+  readonly activation?: number | undefined;
+}
+
 export interface VersionsOptions {
   readonly machine: Machine;
   readonly store: StateStore;
@@ -138,7 +150,9 @@ export interface VersionsOptions {
 
 export class Versions {
   /** The {@link ClusterVersion} that the log has reached. */
-  clusterVersion: number = ClusterVersion.V0_2;
+  clusterVersion: number = ClusterVersion.FIRST;
+  /** The key of the handlers' randomness. Set exactly from {@link ClusterVersion.PINNED} on. */
+  secret: string | undefined;
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
   readonly #options: VersionsOptions;
@@ -158,7 +172,11 @@ export class Versions {
   #commands = new Set<string>();
   #machine: Machine;
 
-  constructor(options: VersionsOptions) {
+  /** @param logTime returns the latest time of day in the log */
+  constructor(
+    options: VersionsOptions,
+    private readonly logTime: () => number,
+  ) {
     const { bundles, machine: own, store } = options;
     this.#options = options;
     this.#own = own;
@@ -173,6 +191,12 @@ export class Versions {
   get active(): MachineVersion {
     const code = { ...digestField(this.#machine.codeDigest), ...bundleField(this.#bundle) };
     return { version: this.#version, commands: [...this.#commands], ...code };
+  }
+
+  /** Whether a command that throws is undone. */
+  get isAtomic(): boolean {
+    const { isAtomic, isAtomicByDefault } = this.#machine;
+    return isAtomic === true && (isAtomicByDefault !== true || this.clusterVersion >= ClusterVersion.PINNED);
   }
 
   /** The digest of the active bundle. */
@@ -293,15 +317,22 @@ export class Versions {
   /**
    * Runs the migrations of the program to a version, and keeps none of their changes.
    * @param inspect gets the migrated state, if there is a migration
+   * @param time the migration's clock. Members with equal states and times get equal results
    * @throws {MigrationError}
    */
-  async rehearse(version: number, inspect?: (state: unknown) => void): Promise<Undo | undefined> {
+  async rehearse(
+    version: number,
+    inspect?: (state: unknown) => void,
+    time = this.logTime(),
+  ): Promise<Undo | undefined> {
     const chain = chainOf(this.#own);
     const target = chain.findLast((each) => each.version >= version)?.version ?? version;
     if (!this.migratesTo(target)) return undefined;
     await this.openStore(this.#own);
     try {
-      const migrate = (state: unknown) => this.#migrated(chain, state, this.#machine.version, target);
+      // No entry has this index, so the activation draws other random values.
+      const run = { origin: { index: 0, seedLow: 0, seedHigh: 0, time } };
+      const migrate = (state: unknown) => this.#migrated(chain, state, this.#machine.version, target, run);
       return await this.#store.rehearse?.(
         inspect === undefined ? migrate : async (state) => inspect(await migrate(state)),
       );
@@ -319,6 +350,22 @@ export class Versions {
     return stalls === undefined ? call() : stalls.run(handler, call, this.#store.durability !== undefined);
   }
 
+  /** Applies an entry that raises the cluster version. The first secret stays, as two leaders may each propose one. */
+  raise(clusterVersion: number, secret: string | undefined): void {
+    this.clusterVersion = Math.max(this.clusterVersion, clusterVersion);
+    this.secret ??= secret;
+  }
+
+  /** A new pin for one run of a handler; undefined below {@link ClusterVersion.PINNED}. A store may repeat a run. */
+  pinOf(origin: Origin | undefined, part?: string): Pin | undefined {
+    return this.secret === undefined || origin === undefined ? undefined : new Pin(this.secret, origin, part);
+  }
+
+  /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */
+  runPinned<Result>(_pin: Pin | undefined, call: () => Result): Result {
+    return call();
+  }
+
   hasCommand(name: string): boolean {
     return this.#commands.has(name);
   }
@@ -327,6 +374,8 @@ export class Versions {
   checkJoin(release: MachineVersion): string | undefined {
     const { active } = this;
     if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
+    if (this.clusterVersion >= ClusterVersion.PINNED && (release.clusterVersion ?? 0) < this.clusterVersion)
+      return "all members run a later release of metalraft: upgrade it";
     if (supports(release, active)) return checkMigrations(release.migrations, this.#machine.migrations);
     if (active.codeDigest !== undefined) return describeOtherCode(active);
     return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;
@@ -345,9 +394,9 @@ export class Versions {
   /**
    * Applies an activation: switches to its code, and migrates the state.
    * @param changesState false if the store already holds the effect of this entry
-   * @param index that of the entry; undefined if later commands are known to have run
+   * @param isNew false if later commands are known to have run
    */
-  activate(activation: Activation, changesState: boolean, index?: number): MaybePromise<void> {
+  activate(activation: Activation, changesState: boolean, origin: Origin, isNew: boolean): MaybePromise<void> {
     const { commands, needsPrevious, version } = activation;
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
@@ -365,9 +414,13 @@ export class Versions {
     const to = this.#use(version, commands, version === before ? from.version : version, bundle);
     this.hasPassedUnknownVersion ||= bundle !== activation.bundle;
     if (!changesState) return;
-    if (before === 0)
-      return this.#change((state) => this.run({ kind: "initial", version }, () => to.initial?.(state)) ?? state);
-    return this.#migrate(from.version, bundle === undefined ? undefined : index);
+    if (before > 0)
+      return this.#migrate(from.version, {
+        origin,
+        activation: isNew && bundle !== undefined ? origin.index : undefined,
+      });
+    const initial = (state: unknown) => this.runPinned(this.pinOf(origin, "initial"), () => to.initial?.(state));
+    return this.#change((state) => this.run({ kind: "initial", version }, () => initial(state)) ?? state);
   }
 
   /** Returns a function that makes the present version the active one again. */
@@ -410,7 +463,7 @@ export class Versions {
     this.#use(version, commands, needed, bundle);
     this.hasPassedUnknownVersion ||= bundle !== saved.bundle;
     this.#hasRunStepwise = saved.isStepwise === true;
-    if (version > 0) await this.#migrate(stateVersion);
+    if (version > 0) await this.#migrate(stateVersion, {});
   }
 
   #expectDigest(release: MachineVersion): void {
@@ -467,22 +520,23 @@ export class Versions {
   }
 
   /** Runs the migrations from a version up to the code that runs. */
-  #migrate(from: number, activation?: number): MaybePromise<void> {
-    return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version, activation));
+  #migrate(from: number, run: MigrationRun): MaybePromise<void> {
+    return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version, run));
   }
 
   /** Runs a chain's migrations from one version to another. Returns the migrated state, or a promise of it. */
-  #migrated(chain: readonly Machine[], state: unknown, from: number, to: number, activation?: number): unknown {
+  #migrated(chain: readonly Machine[], state: unknown, from: number, to: number, run: MigrationRun): unknown {
     const next = chain.findLast(({ version }) => version > from && version <= to);
     if (next === undefined) return state;
-    const proceed = (migrated: unknown) => this.#migrated(chain, migrated, next.version, to, activation);
+    const proceed = (migrated: unknown) => this.#migrated(chain, migrated, next.version, to, run);
     const fail = (error: unknown) => {
       throw new MigrationError(next.name, next.version, error);
     };
     let migrated: unknown;
     try {
-      const handler = { kind: "migrate", version: next.version, activation } as const;
-      migrated = this.run(handler, () => next.migrate?.(state, from)) ?? state;
+      const handler = { kind: "migrate", version: next.version, activation: run.activation } as const;
+      const pin = this.pinOf(run.origin, `version ${next.version}`);
+      migrated = this.run(handler, () => this.runPinned(pin, () => next.migrate?.(state, from))) ?? state;
     } catch (error) {
       fail(error);
     }

@@ -13,16 +13,16 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
-import { encodeData } from "../../machine/codec.js";
 import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { ClusterClock } from "../cluster/cluster-clock.js";
 import type { LeaderDuties } from "../cluster/leadership.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { NO_CODE } from "../state/bundles.js";
-import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
-import { EntryKind, encodeActivation, encodeEntry } from "../state/entry.js";
+import { ClusterVersion, drawSecret, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
+import { encodeActivation, encodeClusterVersion } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
 import type { BundleGuard } from "./bundle-guard.js";
 import { FinalComparison } from "./final-comparison.js";
@@ -32,7 +32,8 @@ export interface UpgradesOptions {
   readonly monitor: PeerMonitor;
   readonly rehearsals: Rehearsals;
   readonly bundles: BundleGuard | undefined;
-  propose(entry: Uint8Array): Promise<void>;
+  readonly clock: ClusterClock;
+  propose(entry: Uint8Array, time?: number): Promise<void>;
 }
 
 type State =
@@ -51,6 +52,8 @@ export class Upgrades implements LeaderDuties {
   #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
   /** The index for which the members were asked for a dry run, in an attempt that ended before they had finished. */
   #slowRehearsal: number | undefined;
+  /** Whether a restored cluster must run under its backup's rules for now, because a member has no newer ones. */
+  #keepsRestoredRules = false;
 
   constructor(context: ProgramContext, options: UpgradesOptions) {
     this.#context = context;
@@ -61,8 +64,15 @@ export class Upgrades implements LeaderDuties {
 
   get holdsCommands(): boolean {
     const state = this.#state;
-    if (this.#context.interpreter.versions.bundle === NO_CODE) return true;
+    if (this.#context.interpreter.versions.bundle === NO_CODE || this.#hasRestoredRules) return true;
     return state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
+  }
+
+  /** Whether the state is still that of a backup with older rules. The new cluster's first command gets the new ones. */
+  get #hasRestoredRules(): boolean {
+    const { interpreter, record } = this.#context;
+    if (interpreter.versions.clusterVersion >= ClusterVersion.PINNED || this.#keepsRestoredRules) return false;
+    return interpreter.modifiedIndex <= (record.facts.restoredIndex ?? -1);
   }
 
   /** Whether the cluster runs this member's own release. */
@@ -90,6 +100,10 @@ export class Upgrades implements LeaderDuties {
 
   /** Founds the cluster or withdraws commands, as a leader must do after catching up, before it counts as ready. */
   async prepare(signal: AbortSignal): Promise<void> {
+    if (this.#hasRestoredRules) {
+      await this.#raiseByMajority(signal);
+      this.#keepsRestoredRules = true;
+    }
     const { bundle, version } = this.#context.interpreter.versions;
     if (version === 0) await this.#found(signal);
     // Like a founding, this needs only a majority.
@@ -112,6 +126,7 @@ export class Upgrades implements LeaderDuties {
     const { active } = interpreter.versions;
     // Until the member has caught up, the activation may lie in the rest of its log.
     if (!phases.hasReached("checking") || active.version === 0 || node.status.leader === 0) return;
+    this.#announceAtomic();
     const wanted = this.#releases().find((release) => !supports(active, release));
     const wait = wanted === undefined ? "" : this.#describeWait(active, wanted);
     notices.onChange("activation", wait === "" ? undefined : { kind: "upgrade-waits", message: wait });
@@ -129,6 +144,18 @@ export class Upgrades implements LeaderDuties {
       const message = `the cluster has withdrawn ${nameChange(active, before)}, which a member's program lacks: calls wait until all members have it`;
       notice({ kind: "commands-withdrawn", message });
     }
+  }
+
+  /** Warns, before it happens, that the machine's commands become atomic. */
+  #announceAtomic(): void {
+    const { interpreter, machine, notices } = this.#context;
+    const { clusterVersion, machine: active, version } = interpreter.versions;
+    if (version === 0 || clusterVersion >= ClusterVersion.PINNED) return;
+    if (machine.isAtomicByDefault !== true && active.isAtomicByDefault !== true) return;
+    const message =
+      `machine "${machine.name}" has no option atomic, so once all members run this release of metalraft, a command that ` +
+      "throws will change nothing. If one must keep its changes, as when it counts a failed login, deploy atomic: false first";
+    notices.once({ kind: "atomic-by-default", message });
   }
 
   get #state(): State {
@@ -170,21 +197,34 @@ export class Upgrades implements LeaderDuties {
     return `${subject} for ${nameMembers(members)}: ${hint}`;
   }
 
-  /** Founds the cluster with its first activation. That needs only a majority, so the members that are up decide. */
+  /** Founds the cluster with its first activation. */
   async #found(signal: AbortSignal): Promise<void> {
-    const { heartbeat, runtime } = this.#context;
+    const known = await this.#raiseByMajority(signal);
+    const firstState = [...known].find(([, status]) => status.hasFirstState)?.[0];
+    const { bundle: _, ...withoutBundle } = this.#release;
+    const haveBundles = [...known.values()].every(({ release }) => release.bundle !== undefined);
+    await this.#activate(
+      haveBundles ? this.#release : withoutBundle,
+      signal,
+      firstState === undefined ? {} : { firstState },
+    );
+  }
+
+  /**
+   * Raises the cluster version of a new or restored cluster. That needs only a majority, so the members that are up decide.
+   * @returns their statuses
+   */
+  async #raiseByMajority(signal: AbortSignal): Promise<Map<NodeId, ProgramStatus>> {
+    const { heartbeat, interpreter, runtime } = this.#context;
     const { monitor } = this.#options;
     if (monitor.statuses().some(([, status]) => status === undefined))
       await Promise.race([monitor.round(), sleep(runtime, 2 * heartbeat, signal)]);
     const statuses = monitor.statuses();
-    const known = statuses.flatMap(([, status]) => status ?? []);
-    const common = commonClusterVersion(known);
-    if (2 * known.length <= statuses.length) throw new NotReadyError();
-    await this.#raise(common, signal);
-    const firstState = statuses.find(([, status]) => status?.hasFirstState === true)?.[0];
-    const { bundle: _, ...withoutBundle } = this.#release;
-    const release = common >= ClusterVersion.BUNDLES ? this.#release : withoutBundle;
-    await this.#activate(release, signal, firstState === undefined ? {} : { firstState });
+    const known = new Map(statuses.flatMap(([member, status]) => (status ? [[member, status] as const] : [])));
+    if (2 * known.size <= statuses.length) throw new NotReadyError();
+    const common = commonClusterVersion([...known.values()]);
+    if (common > interpreter.versions.clusterVersion) await this.#raise(common, signal);
+    return known;
   }
 
   async #step(signal: AbortSignal): Promise<void> {
@@ -214,7 +254,7 @@ export class Upgrades implements LeaderDuties {
     const { interpreter, node } = this.#context;
     const { versions } = interpreter;
     const { version } = this.#release;
-    if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
+    if (version === versions.version || versions.clusterVersion < ClusterVersion.KEYS)
       return this.#activate(this.#release, signal);
     // Another leader may have shortened the log since the last attempt.
     const index = Math.min(this.#slowRehearsal ?? Number.POSITIVE_INFINITY, node.status.lastIndex);
@@ -262,25 +302,36 @@ export class Upgrades implements LeaderDuties {
 
   #activate(release: MachineVersion, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
     const mayStep = more.firstState === undefined;
-    const activation = this.#context.interpreter.versions.activationOf(release, mayStep);
+    const { versions } = this.#context.interpreter;
+    const activation = versions.activationOf(release, mayStep);
+    // `initial` and migrations read the entry's time, and the log's latest one may be days old.
+    const time = this.#options.clock.now();
+    if (time === undefined && release.version > versions.version) {
+      this.#options.monitor.hurry();
+      throw new NotReadyError();
+    }
     const state = { name: "activating", isRehearsed: this.#state.name === "rehearsing" } as const;
-    return this.#within(state, signal, () => this.#propose(encodeActivation({ ...activation, ...more }), signal));
+    return this.#within(state, signal, () => this.#propose(encodeActivation({ ...activation, ...more }), signal, time));
   }
 
   #raise(clusterVersion: number, signal: AbortSignal): Promise<void> {
-    return this.#propose(encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(clusterVersion)), signal);
+    const { runtime } = this.#context;
+    if (clusterVersion < ClusterVersion.PINNED) return this.#propose(encodeClusterVersion(clusterVersion), signal);
+    this.#announceAtomic();
+    const secret = drawSecret(() => runtime.random());
+    return this.#propose(encodeClusterVersion(clusterVersion, secret), signal);
   }
 
-  async #propose(entry: Uint8Array, signal: AbortSignal): Promise<void> {
+  async #propose(entry: Uint8Array, signal: AbortSignal, time?: number): Promise<void> {
     signal.throwIfAborted();
-    await this.#options.propose(entry);
+    await this.#options.propose(entry, time);
     await this.#context.queue.drained();
   }
 }
 
 /** The newest cluster version that this member and all the members with these statuses have. */
 function commonClusterVersion(statuses: readonly (ProgramStatus | undefined)[]): number {
-  const versions = statuses.map((status) => status?.release.clusterVersion ?? ClusterVersion.V0_2);
+  const versions = statuses.map((status) => status?.release.clusterVersion ?? ClusterVersion.FIRST);
   return Math.min(NEWEST_CLUSTER_VERSION, ...versions);
 }
 

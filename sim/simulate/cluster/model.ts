@@ -101,7 +101,8 @@ class Model {
   #repeat(executed: Applied | Completion): MaybePromise<void> {
     const { call, given } = executed;
     const handler = handlersOf(this.#observed.machine, call.kind)[call.name];
-    const context = "index" in executed ? { index: executed.index, now: executed.now, random: () => 0 } : undefined;
+    const context =
+      "index" in executed ? { index: executed.index, now: executed.now, random: () => 0, uuid: () => "" } : undefined;
     return settle(
       () => handler?.(this.#store.state, seal(call, given.input), { ...context, caller: given.caller }),
       (outcome) => {

@@ -11,7 +11,7 @@ import {
 } from "../../../host/machine/machine.js";
 import { isSqliteError } from "../../../host/machine/store-errors.js";
 import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../../host/replica/state/outcome.js";
-import { type Arguments, type Call, copyValue, lazyRandom, subjectOf } from "../calls.js";
+import { type Arguments, type Call, copyValue, lazyRandom, lazyUuid, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, NO_STATE_BEFORE, Step } from "../checks/conditions.js";
 import { findStateDifference } from "../checks/difference.js";
@@ -217,7 +217,12 @@ export class ObservedMachine {
     const { durability, state } = this.#store as StateStore;
     const { id, input } = unseal(sealed);
     const call = id === undefined ? calls.unplanned(code, name, input, given?.index) : calls.get(id);
-    const context = given && { index: given.index, now: given.now, random: lazyRandom(call.seed) };
+    const context = given && {
+      index: given.index,
+      now: given.now,
+      random: lazyRandom(call.seed),
+      uuid: lazyUuid(call.seed),
+    };
     const occasion = {
       member: this.process.id,
       caller: subjectOf(call),

@@ -2,7 +2,7 @@
 
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
-import { type Arguments, copyValue, lazyRandom, subjectOf } from "../calls.js";
+import { type Arguments, copyValue, lazyRandom, lazyUuid, subjectOf } from "../calls.js";
 import { type Runner, runnerOf } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
@@ -26,7 +26,7 @@ export interface Effect {
   /** The step's result or error, as a copy that shares nothing with the state. */
   outcome: Outcome;
   readonly reads: readonly Read[];
-  /** Whether the step has called `context.random()`. */
+  /** Whether the step has called `context.random()` or `context.uuid()`. */
   hasDrawn: boolean;
   finding: Finding | undefined;
 }
@@ -128,11 +128,12 @@ export class SoloMember {
     const { index, kind, now, seed } = call;
     const environment = this.#environment(subjectOf(call), now, seed);
     const effect = effectIn(environment);
-    const random = lazyRandom(seed, () => {
+    const noteDraw = () => {
       effect.hasDrawn = true;
-    });
+    };
+    const [random, uuid] = [lazyRandom(seed, noteDraw), lazyUuid(seed, noteDraw)];
     const run = () => {
-      const context = kind === "command" ? { index, now, random } : undefined;
+      const context = kind === "command" ? { index, now, random, uuid } : undefined;
       const ending = invoke(code, call, environment, store.state, given, context);
       if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
       effect.finding = returnsPromise(call);

@@ -94,11 +94,11 @@ describe("a command with a key", () => {
       });
     };
     for (const plain of ["k", 'a"b\\']) {
-      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.V0_4)).toBe(true);
-      expect(areOne(JSON.stringify(plain), plain, ClusterVersion.V0_4)).toBe(true);
-      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.V0_3)).toBe(false);
+      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.CALLERS)).toBe(true);
+      expect(areOne(JSON.stringify(plain), plain, ClusterVersion.CALLERS)).toBe(true);
+      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.KEYS)).toBe(false);
     }
-    expect(areOne("k", '"k', ClusterVersion.V0_4)).toBe(false);
+    expect(areOne("k", '"k', ClusterVersion.CALLERS)).toBe(false);
   });
 
   it("enters a snapshot in small pieces, while later keys come and go", async () => {
@@ -107,7 +107,7 @@ describe("a command with a key", () => {
       const body = encodeKeyedCommand(`key-${number}`, 0, Uint8Array.of(0), { lifetime: 10 + (number % 2) });
       const entry = decodeEntry(encodeEntry(EntryKind.KEYED_COMMAND, body));
       markRoom(entry, true);
-      const decision = table.decide(entry, now, ClusterVersion.V0_4);
+      const decision = table.decide(entry, now, ClusterVersion.CALLERS);
       if ("keep" in decision) decision.keep(new Uint8Array(1000));
       return "keep" in decision;
     };

@@ -1,0 +1,139 @@
+/** The entry that raises the cluster version to PINNED, and the rules on each side of it. */
+
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import {
+  type CommandContext,
+  defineDurableMachine,
+  defineMachine,
+  type Replica,
+  sqliteStore,
+  startReplica,
+} from "../../../../host/index.js";
+import { Pin } from "../../../../host/machine/pin.js";
+import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { VirtualCluster } from "../virtual-cluster.js";
+
+const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
+
+const tickets = defineMachine({
+  name: "tickets",
+  initial: () => ({ ids: [] as string[] }),
+  commands: {
+    issue: ({ ids }, _: undefined, { uuid }: CommandContext) => ids[ids.push(uuid(), uuid()) - 1],
+  },
+  queries: { all: ({ ids }) => ids },
+});
+
+const earlier = ({ runtime }: VirtualCluster) => ({
+  runtime: { ...runtime, maxClusterVersion: ClusterVersion.BUNDLES },
+});
+
+it("a pin draws these values in every release", () => {
+  const pin = new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 1000.5 });
+  const hex = (length: number) => Buffer.from(pin.bytes("sql", length)).toString("hex");
+  const drawn = [pin.now, pin.uuid("context.uuid"), hex(30), hex(4)];
+  pin.beginScript(2);
+  expect([...drawn, hex(4)]).toMatchInlineSnapshot(`
+    [
+      1000,
+      "0f0d604b-d730-4a09-a210-21880b425f70",
+      "e1a46ea798565ee6535ab63ed07e5de6e57dc8eb0a4de304cb38bf133b2d",
+      "de36f086",
+      "6ecfac24",
+    ]
+  `);
+});
+
+describe("context.uuid()", () => {
+  it("is equal on all members: after a replay, and from a snapshot", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, follower] = await cluster.startAll(tickets);
+    await cluster.settle(leader.commands.issue());
+    await cluster.stop(follower.id);
+    await cluster.settle(leader.node.snapshot());
+    const joined = await cluster.start(tickets, 4, { contact: leader.id });
+    const restarted = await cluster.start(tickets, follower.id);
+    await cluster.settle(joined.commands.issue());
+    const ids = await cluster.settle(leader.queries.all());
+    expect([...new Set(ids)]).toEqual(Array(4).fill(expect.stringMatching(UUID)));
+    for (const each of [joined, restarted]) expect(await cluster.settle(each.queries.all())).toEqual(ids);
+  });
+
+  it("repeats no id after a restore", async () => {
+    const backup = join(temporaryDirectory(), "backup");
+    const issueFirst = async (restore?: string) => {
+      const replica = await startReplica(tickets, { data: temporaryDirectory(), ...(restore && { restore }) });
+      onTestFinished(() => replica.stop());
+      if (restore === undefined) await replica.backup(backup);
+      return replica.commands.issue();
+    };
+    expect(new Set([await issueFirst(), await issueFirst(backup), await issueFirst(backup)]).size).toBe(3);
+  });
+});
+
+describe("the cluster version", () => {
+  it("rises when the last member supports it, and then keeps earlier releases out", async () => {
+    const cluster = new VirtualCluster(3);
+    await cluster.startAll(tickets, () => earlier(cluster));
+    const upgrade = async (id: number) => {
+      await cluster.stop(id);
+      const replica = await cluster.start(tickets, id);
+      await cluster.sleep(2000);
+      return cluster.settle(replica.commands.issue());
+    };
+    await expect(upgrade(1)).rejects.toThrow("context.uuid() needs this release of metalraft on all members");
+    await expect(upgrade(2)).rejects.toThrow(TypeError);
+    expect(await upgrade(3)).toMatch(UUID);
+    await expect(cluster.start(tickets, 4, { contact: 1, ...earlier(cluster) })).rejects.toThrow("a later release");
+  });
+
+  it("needs only a majority in a new cluster", async () => {
+    const cluster = new VirtualCluster(3);
+    const [one] = await cluster.settle(Promise.all([cluster.open(tickets, 1), cluster.open(tickets, 2)]));
+    expect(await cluster.settle(one.commands.issue())).toMatch(UUID);
+  });
+});
+
+describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
+  const logins = (options: { atomic?: boolean } = {}) =>
+    defineDurableMachine({
+      name: "logins",
+      ...sqliteStore(openDatabase),
+      ...options,
+      migrations: ["CREATE TABLE failures (user TEXT)"],
+      commands: {
+        fail(db) {
+          db.exec("INSERT INTO failures VALUES ('ada')");
+          throw new Error("wrong password");
+        },
+      },
+      queries: { count: (db) => db.prepare("SELECT count(*) AS n FROM failures").get()?.["n"] },
+    });
+
+  it.each([
+    { options: {}, counts: [1, 1], notices: 3 },
+    { options: { atomic: true }, counts: [0, 0], notices: 0 },
+    { options: { atomic: false }, counts: [1, 2], notices: 0 },
+  ])("with $options leaves $counts rows before and after the switch, and in a replay", async (expected) => {
+    const cluster = new VirtualCluster(3);
+    const machine = logins(expected.options);
+    const countAfterFailure = async (replica: Replica<typeof machine>) => {
+      await expect(cluster.settle(replica.commands.fail())).rejects.toThrow("wrong password");
+      return cluster.settle(replica.queries.count());
+    };
+    let [replica] = await cluster.startAll(machine, () => earlier(cluster));
+    const before = await countAfterFailure(replica);
+    await cluster.sleep(2000);
+    const notices = cluster.notices.filter((message) => message.includes("has no option atomic"));
+    for (const id of cluster.ids) {
+      await cluster.stop(id);
+      replica = await cluster.start(machine, id);
+      await cluster.sleep(2000);
+    }
+    expect([before, await countAfterFailure(replica)]).toEqual(expected.counts);
+    expect(notices).toHaveLength(expected.notices);
+  });
+});
