@@ -2,12 +2,12 @@
 
 import { deepEqual, ok } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
+import { ResetFilter } from "../../host/port/net/http2/reset-filter.js";
 import { TxnRequestSchema } from "../../host/server/api/etcd/generated/kv_pb.js";
-import { FrameReader, frameOf } from "../../host/server/net/grpc/frames.js";
-import { RpcError } from "../../host/server/net/grpc/status.js";
-import { ResetFilter } from "../../host/server/net/http2/reset-filter.js";
-import { DecodeError, decode } from "../../host/server/net/protobuf/codec.js";
-import { decodeJson, encodeJson } from "../../host/server/net/protobuf/json.js";
+import { FrameReader, frameOf } from "../../host/server/grpc/frames.js";
+import { RpcError } from "../../host/server/grpc/status.js";
+import { DecodeError, decode } from "../../host/server/protobuf/codec.js";
+import { decodeJson, encodeJson } from "../../host/server/protobuf/json.js";
 import { decodePacket, encodePacket } from "../../host/transport/requests/format.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "../../host/transport/tcp/frame.js";
 import { checkHello, encodeHello, PROTOCOL_VERSION } from "../../host/transport/tcp/hello.js";

@@ -18,7 +18,7 @@ function isKnown(metric: string, source: string): boolean {
 }
 
 test("alerts and panels ask for metrics that a node has", () => {
-  const source = read("host/server/observe/metrics.ts") + read("host/server/replica/metrics.ts");
+  const source = read("host/port/metrics.ts") + read("host/replica-port/metrics.ts");
   const asked = new Set(`${ALERTS}${DASHBOARD}`.match(/metalraft_[a-z_]+/g));
   expect(asked.size).toBeGreaterThan(15);
   expect([...asked].filter((metric) => !isKnown(metric, source))).toEqual([]);

@@ -11,7 +11,7 @@ import { connect } from "../../host/client/replica/index.js";
 import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { deployFile } from "../e2e/guide/hosts.js";
 import { snippet } from "../e2e/guide/snippets.js";
-import { serve } from "../host/server/replica/served.js";
+import { serve } from "../host/replica-port/served.js";
 import { EXAMPLE_TIMEOUT, makeProject, ROOT } from "../support/processes/example.js";
 import { freePort } from "../support/processes/ports.js";
 import { nginxConfiguration } from "./starter/nginx.js";

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ELSEWHERE } from "../../server/api/etcd/errors.js";
 import type { GrpcClient } from "../../server/api/etcd/grpc-client.js";
-import { RpcError } from "../../server/net/grpc/status.js";
+import { RpcError } from "../../server/grpc/status.js";
 import { meaningOf, type WaysIn } from "../process/etcd-errors.js";
 import { tell, UsageError } from "../process/output.js";
 

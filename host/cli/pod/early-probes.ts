@@ -1,7 +1,7 @@
 /** The server for Kubernetes' probes while a pod has no node: the process is alive, and not ready. */
 
 import { createServer } from "node:http";
-import { listenError } from "../../server/net/listener.js";
+import { listenError } from "../../port/net/listener.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
 /**

@@ -1,7 +1,7 @@
 /** A node's origin and addresses, from the flags: an initial member, the only initial member, or a node that is added later. */
 
 import type { NodeRecord } from "../../member/directory/node-record.js";
-import { formatMemberAddress } from "../../server/cluster/member-address.js";
+import { formatMemberAddress } from "../../port/cluster/member-address.js";
 import { formatAddress, isWildcard, parseAddress, type SocketAddress } from "../../transport/address.js";
 import { type MemberFlag, member, type ServiceAddress } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";

@@ -3,7 +3,7 @@
 import type { AuthStore, PasswordlessChange } from "../../kv/auth/auth-store.js";
 import type { Identity, RequiredPermission } from "../../kv/auth/authorize.js";
 import type { Header } from "../../kv/types.js";
-import type { Caller } from "../net/caller.js";
+import type { Caller } from "../../port/net/caller.js";
 
 export interface CallOptions {
   /** The caller. Where the cluster has users, nobody is served without it. */

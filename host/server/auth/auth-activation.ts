@@ -12,14 +12,14 @@ import { unavailable } from "../../http/http-error.js";
 import { jsonResponse } from "../../http/response.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { ClusterError } from "../../port/cluster/cluster-error.js";
+import { httpAddressOf, isMajority } from "../../port/cluster/served-node.js";
+import { USERS_PATH } from "../../port/net/http/forwarded-paths.js";
+import type { Route } from "../../port/net/http/route.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { ClusterError } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
-import { httpAddressOf, isMajority } from "../cluster/served-node.js";
 import type { MemberResponse } from "../environment/member-client.js";
-import { USERS_PATH } from "../net/http/forwarded-paths.js";
-import type { Route } from "../net/http/route.js";
 
 /** A node's durable record of whether its cluster may have users. */
 export interface UsersMemory {

@@ -3,8 +3,8 @@
 import type { AuthStore, User } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import type { Caller } from "../net/caller.js";
+import type { Caller } from "../../port/net/caller.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { LoginThrottle } from "./login-throttle.js";
 import { Passwords } from "./passwords.js";
 import { TokenCache } from "./token-cache.js";

@@ -13,9 +13,9 @@
 
 import { LRUCache } from "#included/lru-cache";
 import { StoreError } from "../../kv/errors.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
-import type { Caller } from "../net/caller.js";
-import { MAX_ADDRESSES, subnetOf } from "../net/client-subnet.js";
+import type { Caller } from "../../port/net/caller.js";
+import { MAX_ADDRESSES, subnetOf } from "../../port/net/client-subnet.js";
+import { SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { Digests } from "./digests.js";
 
 /** The number of wrong passwords from an address that cause no delay: people mistype. */

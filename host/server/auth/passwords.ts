@@ -7,7 +7,7 @@
 
 import { type ScryptOptions, scrypt, scryptSync, timingSafeEqual } from "node:crypto";
 import { StoreError } from "../../kv/errors.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { Digests } from "./digests.js";
 import type { Attempt } from "./login-throttle.js";
 

@@ -7,8 +7,8 @@
 
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import type { Caller } from "../net/caller.js";
+import type { Caller } from "../../port/net/caller.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { verifyToken } from "./tokens.js";
 
 /** How long a verified token is cached, in ms. A token may outlive its expiry by this much. */

@@ -11,7 +11,7 @@ import * as v from "#included/valibot";
 import type { AuthStore, User } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import type { Caller } from "../net/caller.js";
+import type { Caller } from "../../port/net/caller.js";
 
 /** Seconds for which a token is valid. */
 export const TOKEN_SECONDS = 3600;

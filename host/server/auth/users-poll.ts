@@ -12,8 +12,8 @@
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { isMajority } from "../../port/cluster/served-node.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { isMajority } from "../cluster/served-node.js";
 
 export interface UsersPollOptions {
   readonly node: Pick<RaftNode<unknown>, "members" | "requests" | "salvagedMembers" | "status">;

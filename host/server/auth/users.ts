@@ -4,7 +4,7 @@ import { type AuthChange, type AuthStore, userOf } from "../../kv/auth/auth-stor
 import { StoreError } from "../../kv/errors.js";
 import type { StoreRequest } from "../../kv/request.js";
 import type { Header } from "../../kv/types.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import type { AccessControl, CallOptions, UserOrder, UserService } from "./access-control.js";
 import type { Authenticator } from "./authenticator.js";
 import type { Passwords } from "./passwords.js";

@@ -4,11 +4,11 @@ import { concatenated } from "../../base/concatenated.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import type { KvMachine } from "../../kv/machine.js";
+import { ClusterError } from "../../port/cluster/cluster-error.js";
+import { IdleLimit } from "../../port/cluster/idle-limit.js";
+import { type AdministeredNode, isWitness } from "../../port/cluster/served-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import type { EntryPosition } from "../../traits/machine.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { ClusterError } from "./cluster-error.js";
-import { IdleLimit } from "./idle-limit.js";
-import { type AdministeredNode, isWitness } from "./served-node.js";
 
 export interface BackupSourceOptions {
   readonly node: Pick<AdministeredNode, "configuration" | "read" | "roles" | "status">;

@@ -27,11 +27,11 @@ import {
 } from "../../node/errors.js";
 import { type ChangePlan, rolesOf } from "../../node/membership/change-plan.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { ClusterError, outcomeUnknown } from "../../port/cluster/cluster-error.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse } from "../../transport/udp/rpc-format.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { ClusterError, outcomeUnknown } from "./cluster-error.js";
 
 /** The time limit, in ms, for the status check before a board gets a request, so that a dead board fails fast. */
 const GREETING_MS = 600;

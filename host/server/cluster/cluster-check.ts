@@ -5,8 +5,8 @@
 
 import { IDENTITY_HEADER, MISDIRECTED } from "../../client/admin-body.js";
 import { badRequest, HttpError } from "../../http/http-error.js";
+import { ACCESS_PATH, MEMBER_PATH, VERSION_PATH } from "../../port/net/http/forwarded-paths.js";
 import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { ACCESS_PATH, MEMBER_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
 /** The paths that a node may request before it knows the cluster's identity: when it joins, or missed the upgrade. */

@@ -4,11 +4,11 @@ import type { Capacity } from "../../core/plan.js";
 import { HttpError } from "../../http/http-error.js";
 import { jsonResponse } from "../../http/response.js";
 import { RaftError } from "../../node/errors.js";
+import { expectParameters, memberId } from "../../port/net/http/request-target.js";
+import type { Handler, Route } from "../../port/net/http/route.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import type { DatagramOptions } from "../environment/environment.js";
-import type { ServerRuntime } from "../environment/runtime.js";
-import { expectParameters, memberId } from "../net/http/request-target.js";
-import type { Handler, Route } from "../net/http/route.js";
 import { type BoardBody, type BoardPlan, Boards, type BoardsOptions, SilentBoardError } from "./boards.js";
 
 /** The features that boards lack. "revisions" includes all that builds on them: cluster versions, users, watches and leases. */

@@ -5,6 +5,9 @@
 
 import { MISDIRECTED } from "../../client/admin-body.js";
 import { BASE_HEADER, DEFINITE_HEADER, TIMEOUT_HEADER } from "../../client/headers.js";
+import { CLUSTER_ERROR_TYPE, decodeError } from "../../port/cluster/error-codec.js";
+import { type Caller, callerHeaders, FORWARDED_HEADER } from "../../port/net/caller.js";
+import type { Tracer } from "../../port/net/tracer.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { ClusterIds } from "../../transport/cluster-identity.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
@@ -14,10 +17,7 @@ import {
   type MemberOutcome,
   type MemberResponse,
 } from "../environment/member-client.js";
-import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
-import type { Tracer } from "../net/tracer.js";
 import { clusterHeaders } from "./cluster-check.js";
-import { CLUSTER_ERROR_TYPE, decodeError } from "./error-codec.js";
 
 export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };
 

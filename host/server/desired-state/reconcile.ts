@@ -14,7 +14,7 @@ import {
   failureOf,
   MIN_WRITE_MS,
 } from "../../client/admin-client.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 
 /** The minimum and maximum pause between two checks, in ms. The pause doubles each time. */
 const PAUSE_MIN_MS = 10;

@@ -2,6 +2,7 @@
 
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { LockWaiting } from "../../storage/fs/lock/directory-lock.js";
 import type { Timers } from "../../traits/timer.js";
@@ -13,7 +14,6 @@ import type { Credentials } from "../../transport/tls/credentials.js";
 import type { BoardIdentityOptions } from "../../transport/udp/identity.js";
 import type { RpcClient } from "../../transport/udp/rpc-client.js";
 import type { MemberClient } from "./member-client.js";
-import type { ServerRuntime } from "./runtime.js";
 
 export interface ServerEnvironment {
   /** Clocks, timers and randomness. */

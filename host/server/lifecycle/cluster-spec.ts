@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../cluster/member-address.js";
+import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../port/cluster/member-address.js";
 
 /** The maximum length of a cluster's name. */
 const MAX_NAME_LENGTH = 128;

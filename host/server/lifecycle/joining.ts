@@ -9,9 +9,9 @@ import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { AdminClient, type AdminTransport, failureOf, parseBody } from "../../client/admin-client.js";
 import type { Runtime } from "../../node/runtime.js";
+import { SYSTEM_RUNTIME } from "../../port/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 
 const POLL_INTERVAL_MS = 250;
 const REQUEST_TIMEOUT_MS = 2000;

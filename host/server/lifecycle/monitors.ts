@@ -2,11 +2,11 @@
 
 import type { AdminTransport } from "../../client/admin-client.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import { CertificateExpiryMonitor } from "../../transport/tls/certificate-expiry.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
-import type { ServerRuntime } from "../environment/runtime.js";
 import { type DiskSpace, DiskSpaceMonitor } from "../observe/monitors/disk-space.js";
 import type { NodeEvents } from "../observe/monitors/node-events.js";
 import { OwnAddressMonitor } from "../observe/monitors/own-address.js";

@@ -9,8 +9,8 @@ import type { MemberInfo } from "../../core/configuration.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { Runtime } from "../../node/runtime.js";
+import { formatMemberAddress } from "../../port/cluster/member-address.js";
 import type { NodeId } from "../../traits/transport.js";
-import { formatMemberAddress } from "../cluster/member-address.js";
 import type { MemberSpec } from "./cluster-spec.js";
 
 /** ms from one attempt to correct the configuration to the next. */

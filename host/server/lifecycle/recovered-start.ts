@@ -2,7 +2,7 @@
 
 import { readNodeRecord, writeNodeRecord } from "../../member/directory/node-record.js";
 import type { StoppedState } from "../../node/stopped-node.js";
-import { formatMemberAddress } from "../cluster/member-address.js";
+import { formatMemberAddress } from "../../port/cluster/member-address.js";
 import { formatMember, type MemberSpec } from "./cluster-spec.js";
 
 export async function recordRecoveredStart(

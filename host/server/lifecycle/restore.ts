@@ -3,10 +3,10 @@
 import { restoredImage } from "../../kv/restored-image.js";
 import { markUnfinished, type NodeStart, writeNodeRecord } from "../../member/directory/node-record.js";
 import { type BootstrapState, foundDirectory } from "../../node/initial-directory.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
-import type { ServerRuntime } from "../environment/runtime.js";
 import { formatMember, type MemberSpec, memberInfo } from "./cluster-spec.js";
 
 export interface RestoreTarget {

@@ -1,6 +1,8 @@
 /** The environment of a server on this machine: the system's clocks and files, and TCP or, with boards, UDP. */
 
 import { MAX_REDIAL_MS } from "../../member/roster.js";
+import { MemberTransport, MemberUdpTransport } from "../../port/cluster/member-address.js";
+import { SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -8,7 +10,6 @@ import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
 import { emptyStats } from "../../transport/tcp/context.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { RpcClient } from "../../transport/udp/rpc-client.js";
-import { MemberTransport, MemberUdpTransport } from "../cluster/member-address.js";
 import type {
   DatagramOptions,
   PeerNetwork,
@@ -16,7 +17,6 @@ import type {
   ServerEnvironment,
 } from "../environment/environment.js";
 import { HttpMemberClient } from "../environment/member-client.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { diskSpaceOf } from "../observe/monitors/disk-space.js";
 
 export const SYSTEM_ENVIRONMENT: ServerEnvironment = {

@@ -13,13 +13,13 @@ import { UsageError } from "../../base/usage-error.js";
 import type { MembersBody, NewMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
+import { parseMemberAddress } from "../../port/cluster/member-address.js";
+import { httpAddressIn } from "../../port/cluster/served-node.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { parseMemberAddress } from "../cluster/member-address.js";
-import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../desired-state/reconcile.js";
-import type { ServerRuntime } from "../environment/runtime.js";
 import type { Server } from "../server.js";
 import type { ClusterMarker } from "./cluster-marker.js";
 import {

@@ -1,7 +1,7 @@
 /** The pods of a StatefulSet: what they are called, where they listen, and how many there are to be. */
 
 import { UsageError } from "../../base/usage-error.js";
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
+import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../port/cluster/member-address.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
 import type { MemberSpec } from "../lifecycle/cluster-spec.js";
 

@@ -3,10 +3,10 @@
 import * as v from "#included/valibot";
 import type { Listing } from "../../member/removal-monitor.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { httpAddressOf } from "../../port/cluster/served-node.js";
+import { MEMBER_PATH } from "../../port/net/http/forwarded-paths.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
-import { httpAddressOf } from "../cluster/served-node.js";
-import { MEMBER_PATH } from "../net/http/forwarded-paths.js";
 
 /** The time limit for a member's response, in ms. */
 const RESPONSE_MS = 900;

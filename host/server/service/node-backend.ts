@@ -8,17 +8,17 @@ import { guarded, unguarded } from "../../kv/guard.js";
 import type { KvMachine, KvResult } from "../../kv/machine.js";
 import { enablesAuth } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { ClusterError, type ClusterErrorCode, WRITE_HINT } from "../../port/cluster/cluster-error.js";
+import type { LeaderRouter, Origin, Work } from "../../port/cluster/leader-router.js";
+import { isLearner, isWitness } from "../../port/cluster/served-node.js";
+import type { Caller } from "../../port/net/caller.js";
+import { LEASE_PATH, REQUESTS_PATH } from "../../port/net/http/forwarded-paths.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import type { AuthActivation } from "../auth/auth-activation.js";
 import { nodeCaller } from "../auth/tokens.js";
-import { ClusterError, type ClusterErrorCode, WRITE_HINT } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, question } from "../cluster/forwarder.js";
-import type { LeaderRouter, Origin, Work } from "../cluster/leader-router.js";
-import { isLearner, isWitness } from "../cluster/served-node.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import type { Caller } from "../net/caller.js";
-import { LEASE_PATH, REQUESTS_PATH } from "../net/http/forwarded-paths.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
 export type BackendNode = Pick<

@@ -4,7 +4,7 @@
  */
 
 import { sleep } from "../../base/runtime.js";
-import type { ServerRuntime } from "../environment/runtime.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { StoreBackend } from "./backend.js";
 
 /** The time limit for one attempt to catch up, in ms. */

@@ -6,7 +6,7 @@
 import { sleep } from "../../base/runtime.js";
 import { StoreError } from "../../kv/errors.js";
 import { CorruptError } from "../../node/errors.js";
-import type { ServerRuntime } from "../environment/runtime.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { BackendProgress, StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
 

@@ -28,6 +28,8 @@ import type {
   TxnRequest,
   TxnResult,
 } from "../../kv/types.js";
+import { THIS_NODE } from "../../port/net/caller.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 import { Access } from "../auth/access.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { Authenticator } from "../auth/authenticator.js";
@@ -35,8 +37,6 @@ import { Passwords } from "../auth/passwords.js";
 import type { RemoteAuthorizer } from "../auth/remote-authorizer.js";
 import { LOGIN, leaseKeysPermission, requiredPermissions } from "../auth/required-permissions.js";
 import { Users } from "../auth/users.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { THIS_NODE } from "../net/caller.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import { Compactor } from "./compactor.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";

@@ -13,14 +13,14 @@
 import type { MemberInfo } from "../../core/configuration.js";
 import { CLUSTER_VERSION, encodeRequest, IDENTITY_VERSION } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { ClusterError } from "../../port/cluster/cluster-error.js";
+import { httpAddressIn, httpAddressOf } from "../../port/cluster/served-node.js";
+import { VERSION_PATH } from "../../port/net/http/forwarded-paths.js";
+import type { ServerRuntime } from "../../port/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { ClusterError } from "../cluster/cluster-error.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
-import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
-import type { ServerRuntime } from "../environment/runtime.js";
-import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 import type { BackendNode } from "./node-backend.js";
 
 /** The interval between rounds of asking the members for their versions, in ms. */

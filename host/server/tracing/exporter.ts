@@ -11,7 +11,7 @@ import {
   type SpanProcessor,
 } from "#included/opentelemetry";
 import { reasonOf } from "../../base/fs-errors.js";
-import type { TracerStats } from "../net/tracer.js";
+import type { TracerStats } from "../../port/net/tracer.js";
 
 /** The maximum number of spans that wait or are being sent: a few megabytes. */
 const MAX_PENDING = 4096;

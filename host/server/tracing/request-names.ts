@@ -1,9 +1,9 @@
 /** Span names and paths of requests, by OpenTelemetry's semantic conventions for HTTP. Users' keys are redacted. */
 
+import { MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../port/net/http/forwarded-paths.js";
+import { KEY_PREFIX } from "../../port/net/http/request-target.js";
 import { JSON_PATHS } from "../api/etcd/json-paths.js";
 import { CLUSTER_PATH } from "../cluster/cluster-body.js";
-import { MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
-import { KEY_PREFIX } from "../net/http/request-target.js";
 
 /** The paths that are not traced, because probes, scrapers and pages request them all the time. */
 const ABOUT_THE_NODE = [

@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineMachine, startReplica, TcpTransport } from "../../index.js";
+import { Metrics } from "../../port/metrics.js";
 import { serveReplica } from "../../server/index.js";
-import { Metrics } from "../../server/observe/metrics.js";
 
 /** The package's entry points, each with its files by condition. */
 export function entryPoints(root: string): { entry: string; files: Partial<Record<string, string>> }[] {

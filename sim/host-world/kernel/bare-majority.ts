@@ -5,7 +5,7 @@
  */
 
 import type { RaftNode } from "../../../host/node/raft-node.js";
-import { isMajority } from "../../../host/server/cluster/served-node.js";
+import { isMajority } from "../../../host/port/cluster/served-node.js";
 import { Random, shuffled } from "../../base/random.js";
 import type { World } from "./world.js";
 

@@ -4,7 +4,7 @@ import { authorization } from "../../../host/client/admin-client.js";
 import { MemberRole } from "../../../host/core/abi.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import type { NodeStatus } from "../../../host/node/status.js";
-import { isWitness } from "../../../host/server/cluster/served-node.js";
+import { isWitness } from "../../../host/port/cluster/served-node.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";

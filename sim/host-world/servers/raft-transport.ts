@@ -1,6 +1,6 @@
 /** A server's Raft transport on the simulated network. Like TCP's, it dials host names, checks who responds, and reports a failed attempt. */
 
-import { parseMemberAddress } from "../../../host/server/cluster/member-address.js";
+import { parseMemberAddress } from "../../../host/port/cluster/member-address.js";
 import type { PeerNetworkOptions } from "../../../host/server/environment/environment.js";
 import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
 import { parseAddress } from "../../../host/transport/address.js";

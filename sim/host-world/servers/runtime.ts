@@ -1,7 +1,7 @@
 /** The runtime of a simulated server process: its incarnation's clocks and timers, and seeded random bytes. */
 
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
-import type { ServerRuntime } from "../../../host/server/environment/runtime.js";
+import type { ServerRuntime } from "../../../host/port/runtime.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import type { Rng } from "../kernel/rng.js";
 

@@ -1,7 +1,7 @@
 /** The settings that a campaign draws for a world of servers: its deployment, its clients, and its mix of faults. */
 
 import type { Capacity } from "../../../host/core/plan.js";
-import { MAX_ADDRESS_BYTES } from "../../../host/server/cluster/member-address.js";
+import { MAX_ADDRESS_BYTES } from "../../../host/port/cluster/member-address.js";
 import { Random } from "../../base/random.js";
 import type { HostFault } from "../kernel/faults.js";
 import { DEPLOYMENTS, MAX_DRIFT, type ServerWorldSettings } from "./settings.js";

@@ -136,7 +136,7 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
   {
     name: "server-change-undoes-another",
     rule: "A change of the members that was derived from an earlier configuration is refused.",
-    file: "host/server/cluster/administration.ts",
+    file: "host/port/cluster/administration.ts",
     text: "{ timeout, force, base }",
     instead: "{ timeout, force, base: Math.max(base, node.configuration().index) }",
     ...FOUND_BY_SERVERS,

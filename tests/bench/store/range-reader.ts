@@ -9,8 +9,8 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import type { DescMessage } from "#included/protobuf";
 import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
-import { frameOf } from "../../../host/server/net/grpc/frames.js";
-import type { DraftOf } from "../../../host/server/net/protobuf/codec.js";
+import { frameOf } from "../../../host/server/grpc/frames.js";
+import type { DraftOf } from "../../../host/server/protobuf/codec.js";
 
 /** The last one deletes the keys, and gets them from a watch. */
 export type Way = "range" | "transaction" | "deletion";

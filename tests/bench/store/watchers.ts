@@ -10,7 +10,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
-import { frameOf } from "../../../host/server/net/grpc/frames.js";
+import { frameOf } from "../../../host/server/grpc/frames.js";
 
 /** Some of them meet a write that takes the disk long. */
 const EVENTS = 500;

@@ -4,8 +4,8 @@
  */
 
 import { describe, expect, it, onTestFinished } from "vitest";
+import { LeaderRouter } from "../../../host/port/cluster/leader-router.js";
 import { Forwarder } from "../../../host/server/cluster/forwarder.js";
-import { LeaderRouter } from "../../../host/server/cluster/leader-router.js";
 import { HttpServer } from "../../../host/server/http-server.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
 import { storeOn } from "../../host/server/api/v1/http-fixture.js";

@@ -2,7 +2,7 @@
 
 import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
-import { RpcError } from "../../../host/server/net/grpc/status.js";
+import { RpcError } from "../../../host/server/grpc/status.js";
 import { RandomRequests } from "./random-requests.js";
 
 /** What two servers cannot have in common: who they are, and what their clocks say. */

@@ -11,7 +11,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "../../../host/server/api/etcd/messages.js";
-import type { Draft } from "../../../host/server/net/protobuf/codec.js";
+import type { Draft } from "../../../host/server/protobuf/codec.js";
 
 const KEYS = ["a", "a/1", "a/2", "b", "c", "\0"];
 const MAX_DEPTH = 2;

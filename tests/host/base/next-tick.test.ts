@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { runAfter } from "../../../host/base/next-tick.js";
-import { SYSTEM_RUNTIME } from "../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../host/port/runtime.js";
 
 const DAY_MS = 86_400_000;
 

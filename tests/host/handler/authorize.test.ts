@@ -3,7 +3,7 @@ import { describe, expect, expectTypeOf, it } from "vitest";
 import type { Reply } from "../../../host/client/replica/protocol.js";
 import { type Authorize, callHandler, type RequestedCall } from "../../../host/index.js";
 import { encodeData } from "../../../host/machine/codec.js";
-import { serveReplica } from "../../../host/server/replica/serve-replica.js";
+import { serveReplica } from "../../../host/replica-port/serve-replica.js";
 import { identified } from "../replica/identified.js";
 import { ADAPTERS, eventsIn, replyOf, type Served, serve, streamOf } from "./adapters.js";
 

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { MAX_STREAM_QUERIES } from "../../../host/client/replica/protocol.js";
 import { MAX_LIVE_QUERIES } from "../../../host/handler/live-queries.js";
 import { MemoryNetwork } from "../../../host/index.js";
-import { ConnectionLimiter } from "../../../host/server/net/connection-limiter.js";
+import { ConnectionLimiter } from "../../../host/port/net/connection-limiter.js";
 import { until, VirtualClock } from "../../support/clocks.js";
 import { ADAPTERS, eventsIn, replyOf, serve, streamOf } from "./adapters.js";
 

@@ -13,8 +13,8 @@ import {
   sendPieces,
 } from "../../../host/http/backpressure.js";
 import type { RequestHandler } from "../../../host/http/message.js";
-import { SYSTEM_RUNTIME } from "../../../host/server/environment/runtime.js";
-import { requestInProcess } from "../../../host/server/net/http/in-process.js";
+import { requestInProcess } from "../../../host/port/net/http/in-process.js";
+import { SYSTEM_RUNTIME } from "../../../host/port/runtime.js";
 
 const MIB = 1 << 20;
 

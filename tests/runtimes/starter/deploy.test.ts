@@ -11,7 +11,7 @@ import { connect } from "../../../host/client/replica/index.js";
 import { block, deployFile, IDS } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
 import { snippet } from "../../e2e/guide/snippets.js";
-import { type counter, serve } from "../../host/server/replica/served.js";
+import { type counter, serve } from "../../host/replica-port/served.js";
 import { ROOT } from "../../support/processes/example.js";
 import { freePort } from "../../support/processes/ports.js";
 import { startProxy } from "./nginx.js";

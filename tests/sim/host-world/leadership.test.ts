@@ -1,7 +1,7 @@
 /** The leadership of whole servers, in virtual time: no pause of the test's process can depose a leader. */
 
 import { expect, it } from "vitest";
-import { isWitness } from "../../../host/server/cluster/served-node.js";
+import { isWitness } from "../../../host/port/cluster/served-node.js";
 import type { Server } from "../../../host/server/server.js";
 import type { ServerHost } from "../../../sim/host-world/servers/host.js";
 import type { ServerWorld } from "../../../sim/host-world/servers/server-world.js";

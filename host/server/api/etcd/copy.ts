@@ -1,6 +1,6 @@
 /** The copy of keys and leases between two servers of etcd's API, for `metalraft import`. */
 
-import { RpcError } from "../../net/grpc/status.js";
+import { RpcError } from "../../grpc/status.js";
 import type { GrpcClient } from "./grpc-client.js";
 import { type KeyValue, KVService, LeaseService } from "./messages.js";
 

@@ -1,9 +1,9 @@
 /** The errors of the store and of the cluster as gRPC statuses. Codes and texts are etcd's, because its clients tell errors apart by them. */
 
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
-import { ClusterError } from "../../cluster/cluster-error.js";
-import { Code, RpcError } from "../../net/grpc/status.js";
-import { DecodeError } from "../../net/protobuf/codec.js";
+import { ClusterError } from "../../../port/cluster/cluster-error.js";
+import { Code, RpcError } from "../../grpc/status.js";
+import { DecodeError } from "../../protobuf/codec.js";
 
 const { FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, UNAVAILABLE } = Code;
 

@@ -1,14 +1,14 @@
 /** etcd's v3 API: its services over gRPC, its JSON gateway, and its routes for version and health. */
 
 import { StoreError } from "../../../kv/errors.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
-import { GrpcServer } from "../../net/grpc/grpc-server.js";
-import type { Method } from "../../net/grpc/method.js";
-import { HTTP_STATUS } from "../../net/grpc/status.js";
-import type { Route } from "../../net/http/route.js";
-import type { CallHandler } from "../../net/http2/server.js";
-import type { RateLimiter } from "../../net/rate-limiter.js";
-import type { Tracer } from "../../net/tracer.js";
+import type { Route } from "../../../port/net/http/route.js";
+import type { CallHandler } from "../../../port/net/http2/server.js";
+import type { RateLimiter } from "../../../port/net/rate-limiter.js";
+import type { Tracer } from "../../../port/net/tracer.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
+import { GrpcServer } from "../../grpc/grpc-server.js";
+import type { Method } from "../../grpc/method.js";
+import { HTTP_STATUS } from "../../grpc/status.js";
 import { STOPPED, toRpcError } from "./errors.js";
 import { JsonGateway } from "./json-gateway.js";
 import { guardAccess } from "./services/access-guard.js";

@@ -9,12 +9,12 @@ import {
 } from "node:http2";
 import type { DescMessage, DescMethod, DescService, MessageShape } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
+import { destroySoon } from "../../../port/net/http2/destroy.js";
 import { AuthService } from "../../api/etcd/messages.js";
-import { FrameReader, frameOf } from "../../net/grpc/frames.js";
-import { describeMethod, type MethodName, type MethodOf } from "../../net/grpc/method.js";
-import { Code, RpcError } from "../../net/grpc/status.js";
-import { destroySoon } from "../../net/http2/destroy.js";
-import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
+import { FrameReader, frameOf } from "../../grpc/frames.js";
+import { describeMethod, type MethodName, type MethodOf } from "../../grpc/method.js";
+import { Code, RpcError } from "../../grpc/status.js";
+import { type DraftOf, decode, type Fields } from "../../protobuf/codec.js";
 
 /** The session's memory limit, which counts unsent requests too. Above it (10 by default), Node resets calls. */
 const MAX_SESSION_MB = 4096;

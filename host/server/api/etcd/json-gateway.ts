@@ -5,17 +5,17 @@ import { reasonOf } from "../../../base/fs-errors.js";
 import { writePieces } from "../../../http/backpressure.js";
 import type { HttpResponse } from "../../../http/message.js";
 import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
-import { Call } from "../../net/grpc/call.js";
-import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../net/grpc/deadline.js";
-import { FanOut, type Method } from "../../net/grpc/method.js";
-import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
-import { longJsonResponse } from "../../net/http/long-response.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
-import type { Fields } from "../../net/protobuf/codec.js";
-import { decodeJson, encodeJson } from "../../net/protobuf/json.js";
-import { longJson } from "../../net/protobuf/long-json.js";
-import { isLong, retainedBytes } from "../../net/protobuf/parts.js";
+import { longJsonResponse } from "../../../port/net/http/long-response.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
+import { Call } from "../../grpc/call.js";
+import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../grpc/deadline.js";
+import { FanOut, type Method } from "../../grpc/method.js";
+import { Code, HTTP_STATUS, RpcError } from "../../grpc/status.js";
+import type { Fields } from "../../protobuf/codec.js";
+import { decodeJson, encodeJson } from "../../protobuf/json.js";
+import { longJson } from "../../protobuf/long-json.js";
+import { isLong, retainedBytes } from "../../protobuf/parts.js";
 import { JSON_PATHS } from "./json-paths.js";
 
 /** The path prefixes under which etcd serves its gateway. */

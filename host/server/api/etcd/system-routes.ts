@@ -2,8 +2,8 @@
 
 import { reasonOf } from "../../../base/fs-errors.js";
 import { jsonResponse } from "../../../http/response.js";
-import { THIS_NODE } from "../../net/caller.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
+import { THIS_NODE } from "../../../port/net/caller.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
 

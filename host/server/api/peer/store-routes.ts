@@ -4,15 +4,21 @@ import { badRequest, unavailable } from "../../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import { unguarded } from "../../../kv/guard.js";
 import { CLUSTER_VERSION, decodeRequest, StoreRequestError } from "../../../kv/request.js";
+import { WRITE_HINT } from "../../../port/cluster/cluster-error.js";
+import type { LeaderRouter } from "../../../port/cluster/leader-router.js";
+import type { AdministeredNode } from "../../../port/cluster/served-node.js";
+import {
+  ACCESS_PATH,
+  LEASE_PATH,
+  MEMBER_PATH,
+  REQUESTS_PATH,
+  VERSION_PATH,
+} from "../../../port/net/http/forwarded-paths.js";
+import { expectParameters, memberId } from "../../../port/net/http/request-target.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import type { AccessControl } from "../../auth/access-control.js";
 import type { RemoteAuthorizer } from "../../auth/remote-authorizer.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
-import { WRITE_HINT } from "../../cluster/cluster-error.js";
-import type { LeaderRouter } from "../../cluster/leader-router.js";
-import type { AdministeredNode } from "../../cluster/served-node.js";
-import { ACCESS_PATH, LEASE_PATH, MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../net/http/forwarded-paths.js";
-import { expectParameters, memberId } from "../../net/http/request-target.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
 import { permit, withStore } from "../v1/errors.js";
 import { leaseIdOf } from "../v1/lease-routes.js";

@@ -5,11 +5,11 @@
 
 import { sendPieces, sendStream } from "../../../http/backpressure.js";
 import type { BufferedResponse } from "../../../http/response.js";
+import { MAX_IDLE_MS } from "../../../port/cluster/idle-limit.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import type { EntryPosition } from "../../../traits/machine.js";
 import type { BackupSource } from "../../cluster/backup-source.js";
-import { MAX_IDLE_MS } from "../../cluster/idle-limit.js";
-import { expectParameters } from "../../net/http/request-target.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
 
 export const BACKUP_PATH = "/v1/backup";
 /** The response header with the log index of the backed-up state. */

@@ -1,14 +1,14 @@
 /** The route for the status of the whole cluster. This node asks every member, so a user needs to reach only one. */
 
 import { jsonResponse } from "../../../http/response.js";
+import { type AdministeredNode, httpAddressOf } from "../../../port/cluster/served-node.js";
+import type { Caller } from "../../../port/net/caller.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import { CLUSTER_PATH, type ClusterBody } from "../../cluster/cluster-body.js";
 import type { ClusterKind } from "../../cluster/cluster-kind.js";
 import { type Forwarder, question } from "../../cluster/forwarder.js";
 import type { LeaderHistory } from "../../cluster/leader-history.js";
-import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.js";
-import type { Caller } from "../../net/caller.js";
-import { expectParameters } from "../../net/http/request-target.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 
 /** The time limit for a member's status, in ms. It is short, so that a user soon sees that a member is down. */

@@ -5,7 +5,7 @@
 
 import { isUtf8 } from "node:buffer";
 import type { KeyValue } from "../../../kv/types.js";
-import { jsonString } from "../../net/json-strings.js";
+import { jsonString } from "../../protobuf/json-strings.js";
 
 export interface EntryJson {
   readonly key?: string | undefined;

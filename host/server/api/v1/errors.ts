@@ -4,8 +4,13 @@ import { isInstance } from "../../../base/realms.js";
 import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../../http/http-error.js";
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
+import {
+  type ClusterError,
+  type ClusterErrorCode,
+  outcomeUnknown,
+  WRITE_HINT,
+} from "../../../port/cluster/cluster-error.js";
 import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
-import { type ClusterError, type ClusterErrorCode, outcomeUnknown, WRITE_HINT } from "../../cluster/cluster-error.js";
 
 const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrNoLeader: "no leader",

@@ -7,10 +7,10 @@ import { badRequest, HttpError } from "../../../http/http-error.js";
 import type { BufferedResponse } from "../../../http/response.js";
 import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
+import { KEYED_HINT, outcomeUnknown } from "../../../port/cluster/cluster-error.js";
+import type { RequestContext } from "../../../port/net/http/route.js";
 import { checkIdempotencyKey } from "../../../session/envelope.js";
-import { KEYED_HINT, outcomeUnknown } from "../../cluster/cluster-error.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
-import type { RequestContext } from "../../net/http/route.js";
 
 /** The header that is "true" on a replayed response. */
 const REPLAYED_HEADER = "metalraft-replayed";

@@ -5,11 +5,17 @@ import { HttpError } from "../../../http/http-error.js";
 import type { BufferedResponse } from "../../../http/response.js";
 import type { KvEntry, KvMachine } from "../../../kv/machine.js";
 import { CorruptError } from "../../../node/errors.js";
+import { isWitness, keepsState } from "../../../port/cluster/served-node.js";
+import type { RequestContext } from "../../../port/net/http/request-context.js";
+import {
+  ANY_LENGTH,
+  type Consistency,
+  consistencyOf,
+  KEY_PREFIX,
+  keyOf,
+} from "../../../port/net/http/request-target.js";
+import type { Route } from "../../../port/net/http/route.js";
 import type { Permit } from "../../auth/access-control.js";
-import { isWitness, keepsState } from "../../cluster/served-node.js";
-import type { RequestContext } from "../../net/http/request-context.js";
-import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
-import type { Route } from "../../net/http/route.js";
 import { permit, refuse } from "./errors.js";
 import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
 import type { LocalState } from "./local-state.js";

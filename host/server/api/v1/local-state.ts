@@ -1,8 +1,8 @@
 /** The state of this node, for reads that ask no other one (`consistency=local`). */
 
 import type { KvResult } from "../../../kv/machine.js";
+import type { ServedNode } from "../../../port/cluster/served-node.js";
 import type { ClusterKind } from "../../cluster/cluster-kind.js";
-import type { ServedNode } from "../../cluster/served-node.js";
 import type { StoreService } from "../../service/store-service.js";
 
 interface LocalStateOptions {

@@ -4,14 +4,14 @@ import { type MemberBody, STATUS_PATH } from "../../../client/admin-body.js";
 import { type BufferedResponse, jsonResponse, textResponse } from "../../../http/response.js";
 import { checkReadiness } from "../../../member/readiness.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
+import { membersBody } from "../../../port/cluster/admin-members.js";
+import { type AdministeredNode, isWitness } from "../../../port/cluster/served-node.js";
+import type { Metrics } from "../../../port/metrics.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
+import type { Handler, Route, RouteAccess } from "../../../port/net/http/route.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
-import { membersBody } from "../../cluster/admin-members.js";
-import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
-import { expectParameters } from "../../net/http/request-target.js";
-import type { Handler, Route, RouteAccess } from "../../net/http/route.js";
-import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
 
 /** The parts of a node from which its status and metrics are read. */

@@ -2,7 +2,7 @@
 
 import { HttpError } from "../../../http/http-error.js";
 import { type BufferedResponse, textResponse } from "../../../http/response.js";
-import type { RequestContext, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import { PageFiles } from "./page-files.js";
 
 const NOT_BUILT = `The explorer is not built. In a clone of the project:

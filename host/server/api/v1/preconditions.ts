@@ -9,7 +9,7 @@
 import { badRequest, HttpError } from "../../../http/http-error.js";
 import { type BufferedResponse, errorResponse } from "../../../http/response.js";
 import type { KvCompare } from "../../../kv/command.js";
-import type { RequestContext } from "../../net/http/request-context.js";
+import type { RequestContext } from "../../../port/net/http/request-context.js";
 
 /** The response header with the index of the log entry that last set the key. */
 export const MOD_INDEX_HEADER = "metalraft-mod-index";

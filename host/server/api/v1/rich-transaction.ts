@@ -21,7 +21,7 @@ import type {
   TxnRequest,
   TxnResult,
 } from "../../../kv/types.js";
-import { describeIssue } from "../../net/http/json-error.js";
+import { describeIssue } from "../../../port/net/http/json-error.js";
 import { entryTexts } from "./entry-json.js";
 import { base64, newKey as newKeyText, OPERATION_FORMS, text } from "./txn-json.js";
 

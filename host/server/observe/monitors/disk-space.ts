@@ -1,7 +1,7 @@
 /** Notices when the disk of a directory is nearly full. */
 
 import { statfs } from "node:fs/promises";
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 60_000;

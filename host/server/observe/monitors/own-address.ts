@@ -6,8 +6,8 @@
 import { isIP } from "node:net";
 import * as v from "#included/valibot";
 import { AdminClient, type AdminTransport, usable } from "../../../client/admin-client.js";
+import { parseMemberAddress } from "../../../port/cluster/member-address.js";
 import { formatAddress, isWildcard, type SocketAddress } from "../../../transport/address.js";
-import { parseMemberAddress } from "../../cluster/member-address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 2000;

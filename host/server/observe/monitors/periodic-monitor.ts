@@ -1,6 +1,6 @@
 /** The base of monitors that check something at a fixed interval while the node runs. */
 
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../../port/runtime.js";
 
 export abstract class PeriodicMonitor {
   #cancel: (() => void) | undefined;

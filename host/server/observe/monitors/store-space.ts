@@ -1,6 +1,6 @@
 /** Notices when the store is full, and when it has room again. */
 
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 5000;

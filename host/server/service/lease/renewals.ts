@@ -2,7 +2,7 @@
 
 import { yieldTick } from "../../../base/runtime.js";
 import type { Lease } from "../../../kv/types.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import type { CallLimits } from "../backend.js";
 
 interface Renewed {

@@ -3,9 +3,9 @@
 import type { MemoryBudget } from "../../../base/memory-budget.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Header } from "../../../kv/types.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import type { Access } from "../../auth/access.js";
 import type { CallOptions } from "../../auth/access-control.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
 import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
 import type { WatchStream } from "./watch-types.js";

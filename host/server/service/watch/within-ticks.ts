@@ -1,6 +1,6 @@
 /** A scheduler for urgent work that is too much for one tick of the event loop. */
 
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 
 /**
  * Returns a scheduler that runs actions in order, each after all that the previous one started, such as sending

@@ -4,7 +4,7 @@ import { StoreError } from "../../../kv/errors.js";
 import type { StoreOutcome } from "../../../kv/executor.js";
 import type { Pin } from "../../../kv/mvcc/key-history.js";
 import type { RequestId } from "../../../kv/request.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import type { CallLimits } from "../backend.js";
 
 export interface Applied {

@@ -12,7 +12,7 @@
 
 import { StoreError } from "../../../kv/errors.js";
 import type { TxnRequest } from "../../../kv/types.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
+import type { ServerRuntime } from "../../../port/runtime.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
 import { countPuts, countRanges, MAX_VISITS } from "./txn-cost.js";
 

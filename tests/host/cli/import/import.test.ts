@@ -8,7 +8,7 @@ import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { askOnceServing, describeError } from "../../../../host/cli/import/import-servers.js";
 import { ELSEWHERE } from "../../../../host/server/api/etcd/errors.js";
-import { Code, RpcError } from "../../../../host/server/net/grpc/status.js";
+import { Code, RpcError } from "../../../../host/server/grpc/status.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
 import { TestAuthority } from "../../transport/certificates.js";

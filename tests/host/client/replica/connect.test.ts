@@ -16,7 +16,7 @@ import {
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { serveReplica } from "../../../../host/server/index.js";
 import { until } from "../../../support/clocks.js";
-import { type counter, serve } from "../../server/replica/served.js";
+import { type counter, serve } from "../../replica-port/served.js";
 
 function open(urls: string | string[], options: ClientOptions = {}) {
   const client = connect<typeof counter>(urls, options);

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../../host/client/replica/connect.js";
 import { callHandler, defineDurableMachine, defineMachine, startReplica } from "../../../../host/index.js";
 import type { Machine } from "../../../../host/machine/machine.js";
-import { serveReplica } from "../../../../host/server/replica/serve-replica.js";
+import { serveReplica } from "../../../../host/replica-port/serve-replica.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 const USERS = ["ada", "bob", "cy", "di"];

@@ -4,7 +4,7 @@ import { defineMachine, type OutboxContext, type Replica } from "../../../../hos
 import { ProgramGuards } from "../../../../host/replica/guards.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { RIGHTS } from "../../../../host/replica/standing.js";
-import { observeReplica } from "../../../../host/server/replica/metrics.js";
+import { observeReplica } from "../../../../host/replica-port/metrics.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 import { emptyOffice, NAMES, OFFICE, office, RETRY_MS } from "./post-office.js";
 

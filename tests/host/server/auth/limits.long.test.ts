@@ -2,14 +2,14 @@
 
 import { describe, expect, test, vi } from "vitest";
 import { type AuthStore, EMPTY_AUTH_STORE, type User } from "../../../../host/kv/auth/auth-store.js";
+import { subnetOf } from "../../../../host/port/net/client-subnet.js";
+import { RateLimiter } from "../../../../host/port/net/rate-limiter.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
 import { Authenticator } from "../../../../host/server/auth/authenticator.js";
 import { LoginThrottle } from "../../../../host/server/auth/login-throttle.js";
 import { MAX_WAITING, MAX_WAITING_PER_SUBNET, Passwords } from "../../../../host/server/auth/passwords.js";
 import { TokenCache } from "../../../../host/server/auth/token-cache.js";
 import { tokenOf, verifyToken } from "../../../../host/server/auth/tokens.js";
-import { subnetOf } from "../../../../host/server/net/client-subnet.js";
-import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { serveEtcd } from "../api/etcd/served.js";
 
 const CHEAP = { ln: 4, r: 1, p: 1 };

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { writeNodeRecord } from "../../../../host/member/directory/node-record.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { Pod, type PodOptions } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";

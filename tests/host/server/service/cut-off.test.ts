@@ -1,9 +1,9 @@
 /** A node that no longer hears from the others, although its clients reach it. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { Context } from "../../../../host/server/api/etcd/services/context.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import type { Call } from "../../../../host/server/net/grpc/call.js";
+import type { Call } from "../../../../host/server/grpc/call.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { Readiness } from "../../../../host/server/service/readiness.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";

@@ -6,7 +6,7 @@ import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { KeySpace } from "../../../../host/kv/key-space.js";
 import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../../host/kv/request.js";
 import type { Compare, RangeRequest, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { defaultQuota, effectiveQuota } from "../../../../host/server/service/limits.js";
 import { checkTxn } from "../../../../host/server/service/write/checks.js";
 import { checkCost } from "../../../../host/server/service/write/txn-cost.js";

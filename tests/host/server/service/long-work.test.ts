@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { prefixEnd } from "../../../../host/kv/key-range.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
 import { memoryStore } from "./memory-store.js";
 

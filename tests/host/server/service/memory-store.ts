@@ -2,7 +2,7 @@
 
 import { KvMachine } from "../../../../host/kv/machine.js";
 import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../../host/kv/request.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { StoreService, type StoreServiceOptions } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 

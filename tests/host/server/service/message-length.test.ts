@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { abi } from "../../../../host/index.js";
-import { MemberTransport } from "../../../../host/server/cluster/member-address.js";
+import { MemberTransport } from "../../../../host/port/cluster/member-address.js";
 import { longestMessage } from "../../../../host/server/service/message-length.js";
 import { eventually } from "../../../support/processes/harness.js";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { longTest } from "../../../support/extent.js";
 import { bufferBytes } from "../../../support/garbage.js";
 import { memoryStore } from "./memory-store.js";

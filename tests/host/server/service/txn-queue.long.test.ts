@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Compare, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../host/port/runtime.js";
 import { TxnQueue } from "../../../../host/server/service/write/txn-queue.js";
 import { freeNodePorts, Nodes } from "./nodes.js";
 

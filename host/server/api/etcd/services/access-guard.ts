@@ -1,8 +1,8 @@
 /** The authorization of administrative methods. The store's service authorizes those that name keys or users. */
 
 import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
-import type { Call } from "../../../net/grpc/call.js";
-import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { Call } from "../../../grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../grpc/method.js";
 import type { Context } from "./context.js";
 
 const DECIDED_BY_SERVICE = /^\/(etcdserverpb\.(KV|Watch|Lease|Auth)|v3lockpb\.Lock|v3electionpb\.Election)\//;

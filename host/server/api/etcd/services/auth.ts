@@ -2,12 +2,12 @@
 
 import { type Permission, ROOT, roleOf, userOf } from "../../../../kv/auth/auth-store.js";
 import { StoreError } from "../../../../kv/errors.js";
+import { THIS_NODE } from "../../../../port/net/caller.js";
 import type { UserOrder } from "../../../auth/access-control.js";
 import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
-import { THIS_NODE } from "../../../net/caller.js";
-import type { Call } from "../../../net/grpc/call.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import { Code } from "../../../net/grpc/status.js";
+import type { Call } from "../../../grpc/call.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import { Code } from "../../../grpc/status.js";
 import { etcdError } from "../errors.js";
 import { AuthService, type Permission as EtcdPermission, PermissionType } from "../messages.js";
 import type { Context } from "./context.js";

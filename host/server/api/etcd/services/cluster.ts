@@ -1,14 +1,14 @@
 /** etcd's service "Cluster": listing and changing the members. */
 
 import { MEMBERS_PATH, type MemberBody, type MemberChange, type NewMember } from "../../../../client/admin-body.js";
+import { withChange, withMember, withoutMember } from "../../../../port/cluster/admin-members.js";
+import type { Administration, Edit } from "../../../../port/cluster/administration.js";
 import { TransportError } from "../../../../traits/transport.js";
 import { parseAddress } from "../../../../transport/address.js";
-import { withChange, withMember, withoutMember } from "../../../cluster/admin-members.js";
-import type { Administration, Edit } from "../../../cluster/administration.js";
-import type { Call } from "../../../net/grpc/call.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import { Code } from "../../../net/grpc/status.js";
-import type { Draft } from "../../../net/protobuf/codec.js";
+import type { Call } from "../../../grpc/call.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import { Code } from "../../../grpc/status.js";
+import type { Draft } from "../../../protobuf/codec.js";
 import { etcdError } from "../errors.js";
 import { ClusterService, type Member } from "../messages.js";
 import type { Context } from "./context.js";

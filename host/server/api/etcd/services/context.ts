@@ -3,11 +3,11 @@
 import type { RequiredPermission } from "../../../../kv/auth/authorize.js";
 import { StoreError } from "../../../../kv/errors.js";
 import type { Header } from "../../../../kv/types.js";
+import type { Asked } from "../../../../port/cluster/administration.js";
 import type { CallOptions as ServiceOptions } from "../../../auth/access-control.js";
 import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
-import type { Asked } from "../../../cluster/administration.js";
-import type { Call } from "../../../net/grpc/call.js";
-import type { Draft } from "../../../net/protobuf/codec.js";
+import type { Call } from "../../../grpc/call.js";
+import type { Draft } from "../../../protobuf/codec.js";
 import type { StoreService } from "../../../service/store-service.js";
 import type { ResponseHeader } from "../messages.js";
 

@@ -1,9 +1,9 @@
 /** etcd's service "Election": leader election among clients, with a value that the leader publishes. */
 
 import type { Header, KeyValue } from "../../../../kv/types.js";
-import type { Call } from "../../../net/grpc/call.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import { Code, RpcError } from "../../../net/grpc/status.js";
+import type { Call } from "../../../grpc/call.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import { Code, RpcError } from "../../../grpc/status.js";
 import { ElectionService, type LeaderKey } from "../messages.js";
 import type { Context } from "./context.js";
 import { saturate } from "./requests.js";

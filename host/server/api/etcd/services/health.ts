@@ -1,8 +1,8 @@
 /** gRPC's health check. It has no guards: load balancers and probes do not log in, and want a response at once. */
 
 import { sleep } from "../../../../base/runtime.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import { Code, RpcError } from "../../../net/grpc/status.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import { Code, RpcError } from "../../../grpc/status.js";
 import type { StoreService } from "../../../service/store-service.js";
 import { HealthService, ServingStatus } from "../messages.js";
 

@@ -1,9 +1,9 @@
 /** etcd's service "KV": keys and transactions. */
 
 import type { Header, RangeResult, TxnOperationResult, TxnResult } from "../../../../kv/types.js";
-import type { Call } from "../../../net/grpc/call.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import type { Draft } from "../../../net/protobuf/codec.js";
+import type { Call } from "../../../grpc/call.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import type { Draft } from "../../../protobuf/codec.js";
 import type { RangeOptions } from "../../../service/service-types.js";
 import { KVService, type RangeRequest, type ResponseOp, type TxnResponse } from "../messages.js";
 import type { Context } from "./context.js";

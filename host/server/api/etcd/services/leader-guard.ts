@@ -4,8 +4,8 @@
  * A call that requires a leader ends sooner, and is told the reason.
  */
 
-import type { Call } from "../../../net/grpc/call.js";
-import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { Call } from "../../../grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../grpc/method.js";
 import { hearsOfChanges } from "../../../service/readiness.js";
 import type { StoreService } from "../../../service/store-service.js";
 import { ELSEWHERE, NO_LEADER } from "../errors.js";

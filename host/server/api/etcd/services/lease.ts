@@ -1,6 +1,6 @@
 /** etcd's service "Lease": granting, renewing and revoking leases. */
 
-import { implement, type Method } from "../../../net/grpc/method.js";
+import { implement, type Method } from "../../../grpc/method.js";
 import { LeaseService } from "../messages.js";
 import type { Context } from "./context.js";
 import { inOrder } from "./in-order.js";

@@ -1,6 +1,6 @@
 /** etcd's service "Lock": locks for clients that do not build their own. */
 
-import { implement, type Method } from "../../../net/grpc/method.js";
+import { implement, type Method } from "../../../grpc/method.js";
 import { LockService } from "../messages.js";
 import type { Context } from "./context.js";
 import { WaitQueue } from "./wait-queue.js";

@@ -1,11 +1,11 @@
 /** etcd's service "Maintenance": status, alarms, hashes, snapshots and leadership transfer. */
 
 import { TRANSFER_PATH } from "../../../../client/admin-body.js";
-import type { Administration } from "../../../cluster/administration.js";
+import type { Administration } from "../../../../port/cluster/administration.js";
+import { ClusterError } from "../../../../port/cluster/cluster-error.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
-import { ClusterError } from "../../../cluster/cluster-error.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
-import { Code, RpcError } from "../../../net/grpc/status.js";
+import { implement, type Method } from "../../../grpc/method.js";
+import { Code, RpcError } from "../../../grpc/status.js";
 import { etcdError } from "../errors.js";
 import { AlarmType, DowngradeAction, MaintenanceService } from "../messages.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "../version.js";

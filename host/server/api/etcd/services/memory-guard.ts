@@ -4,8 +4,8 @@
  */
 
 import { LOGIN } from "../../../auth/required-permissions.js";
-import type { Call } from "../../../net/grpc/call.js";
-import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { Call } from "../../../grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../grpc/method.js";
 import { memoryBusy } from "../../../service/limits.js";
 import type { Context } from "./context.js";
 import { WAITING } from "./leader-guard.js";

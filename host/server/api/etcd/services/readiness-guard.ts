@@ -1,8 +1,8 @@
 /** The readiness check before each call. A node that cannot become ready sends clients to another one. */
 
 import { StoreError } from "../../../../kv/errors.js";
-import type { Call } from "../../../net/grpc/call.js";
-import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { Call } from "../../../grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../grpc/method.js";
 import { NOT_SUPPORTED } from "../errors.js";
 import type { Context } from "./context.js";
 

@@ -8,8 +8,8 @@
 
 import { prefixEnd } from "../../../../kv/key-range.js";
 import type { Compare, Header, KeyRange, TxnOperation, TxnRequest } from "../../../../kv/types.js";
-import type { Call } from "../../../net/grpc/call.js";
-import { Code, RpcError } from "../../../net/grpc/status.js";
+import type { Call } from "../../../grpc/call.js";
+import { Code, RpcError } from "../../../grpc/status.js";
 import { STOPPED } from "../errors.js";
 import type { Context } from "./context.js";
 

@@ -1,9 +1,9 @@
 /** etcd's service "Watch": any number of watches on one stream. */
 
 import type { StoreError } from "../../../../kv/errors.js";
-import { FanOut, implement, type Method } from "../../../net/grpc/method.js";
-import { Code, RpcError } from "../../../net/grpc/status.js";
-import type { Draft } from "../../../net/protobuf/codec.js";
+import { FanOut, implement, type Method } from "../../../grpc/method.js";
+import { Code, RpcError } from "../../../grpc/status.js";
+import type { Draft } from "../../../protobuf/codec.js";
 import type { WatchEvent, WatchMessage, WatchRejection, WatchStream } from "../../../service/watch/watch-types.js";
 import { toRpcError } from "../errors.js";
 import {

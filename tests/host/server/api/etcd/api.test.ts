@@ -12,7 +12,7 @@ import {
   SortTarget,
   WatchService,
 } from "../../../../../host/server/api/etcd/messages.js";
-import { Code } from "../../../../../host/server/net/grpc/status.js";
+import { Code } from "../../../../../host/server/grpc/status.js";
 import { memoryStore } from "../../service/memory-store.js";
 import { bytes, CLUSTER, serveEtcd, text } from "./served.js";
 

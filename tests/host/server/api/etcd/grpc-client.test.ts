@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../../../host/server/api/etcd/messages.js";
-import { Code } from "../../../../../host/server/net/grpc/status.js";
+import { Code } from "../../../../../host/server/grpc/status.js";
 
 test("a stream that is reset before its first read fails that read", async () => {
   const server = createServer().on("stream", (stream) =>

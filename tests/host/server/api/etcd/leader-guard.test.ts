@@ -1,10 +1,10 @@
 /** Calls that wait, on a node that has lost the leader. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { SYSTEM_RUNTIME } from "../../../../../host/port/runtime.js";
 import { LeaderGuard } from "../../../../../host/server/api/etcd/services/leader-guard.js";
-import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
-import type { Call } from "../../../../../host/server/net/grpc/call.js";
-import type { Method } from "../../../../../host/server/net/grpc/method.js";
+import type { Call } from "../../../../../host/server/grpc/call.js";
+import type { Method } from "../../../../../host/server/grpc/method.js";
 import type { StoreService } from "../../../../../host/server/service/store-service.js";
 
 beforeEach(() => void vi.useFakeTimers());

@@ -4,9 +4,9 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TIME_SLICER } from "../../../../../host/base/time-slicer.js";
 import { FilterType, WatchService } from "../../../../../host/server/api/etcd/messages.js";
-import { FrameReader, framesOf } from "../../../../../host/server/net/grpc/frames.js";
-import { FanOut } from "../../../../../host/server/net/grpc/method.js";
-import { type DraftOf, decode, encode, type Fields } from "../../../../../host/server/net/protobuf/codec.js";
+import { FrameReader, framesOf } from "../../../../../host/server/grpc/frames.js";
+import { FanOut } from "../../../../../host/server/grpc/method.js";
+import { type DraftOf, decode, encode, type Fields } from "../../../../../host/server/protobuf/codec.js";
 import { memoryStore } from "../../service/memory-store.js";
 import { bytes, serveEtcd, text } from "./served.js";
 

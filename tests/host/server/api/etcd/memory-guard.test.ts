@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { KVService, LeaseService, LockService, WatchService } from "../../../../../host/server/api/etcd/messages.js";
 import { CALL_BYTES } from "../../../../../host/server/api/etcd/services/memory-guard.js";
-import { Code } from "../../../../../host/server/net/grpc/status.js";
+import { Code } from "../../../../../host/server/grpc/status.js";
 import { memoryStore } from "../../service/memory-store.js";
 import { bytes, serveEtcd } from "./served.js";
 

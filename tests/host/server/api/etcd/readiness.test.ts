@@ -9,7 +9,7 @@ import {
   ServingStatus,
   WatchService,
 } from "../../../../../host/server/api/etcd/messages.js";
-import { Code } from "../../../../../host/server/net/grpc/status.js";
+import { Code } from "../../../../../host/server/grpc/status.js";
 import { startingStore } from "../../service/starting-store.js";
 import { bytes, serveEtcd } from "./served.js";
 

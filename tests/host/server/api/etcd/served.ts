@@ -1,9 +1,9 @@
 /** etcd's API on a store in memory, with a client of it. */
 
 import { onTestFinished } from "vitest";
+import { ClientListener } from "../../../../../host/port/net/listener.js";
 import { EtcdApi, type EtcdApiOptions } from "../../../../../host/server/api/etcd/etcd-api.js";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
-import { ClientListener } from "../../../../../host/server/net/listener.js";
 import { memoryStore } from "../../service/memory-store.js";
 
 export const CLUSTER = 0xc1054e2n;

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Context } from "../../../../../host/server/api/etcd/services/context.js";
 import { WaitQueue } from "../../../../../host/server/api/etcd/services/wait-queue.js";
-import type { Call } from "../../../../../host/server/net/grpc/call.js";
+import type { Call } from "../../../../../host/server/grpc/call.js";
 import { memoryStore } from "../../service/memory-store.js";
 
 const [A, B] = [10n, 11n];

@@ -1,8 +1,8 @@
 /** Renewals that share a log entry. */
 
 import { expect, test } from "vitest";
+import { SYSTEM_RUNTIME } from "../../../../../host/port/runtime.js";
 import type { CallOptions } from "../../../../../host/server/auth/access-control.js";
-import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
 import { Renewals } from "../../../../../host/server/service/lease/renewals.js";
 
 test("a shared entry is tried for as long as one of its callers waits", async () => {

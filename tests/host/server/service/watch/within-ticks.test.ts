@@ -1,7 +1,7 @@
 /** Urgent work continues in the same tick of the event loop while there is time. */
 
 import { expect, test } from "vitest";
-import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../../../../../host/port/runtime.js";
 import { withinTicks } from "../../../../../host/server/service/watch/within-ticks.js";
 
 /**

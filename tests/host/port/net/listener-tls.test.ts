@@ -1,0 +1,217 @@
+/** The port for clients with TLS: accepted clients, and the errors for the others. */
+
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { connect as connectPlainly } from "node:net";
+import { type ConnectionOptions, connect } from "node:tls";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
+import { sendResponse, textResponse } from "../../../../host/http/response.js";
+import { destroySoon } from "../../../../host/port/net/http2/destroy.js";
+import { ClientListener, type ClientListenerOptions } from "../../../../host/port/net/listener.js";
+import { HOST, raw } from "../../server/api/v1/http-fixture.js";
+import { TestAuthority } from "../../transport/certificates.js";
+
+const authority = () => new TestAuthority();
+
+async function startSecure(own: TestAuthority, options: Partial<ClientListenerOptions> = {}): Promise<number> {
+  const listener = new ClientListener({
+    onRequest: (_, response) => void response.end("served"),
+    onError: (error) => {
+      throw error;
+    },
+    security: { credentials: own.credentials(1), anonymous: false },
+    ...options,
+  });
+  await listener.listen({ host: HOST, port: 0 });
+  onTestFinished(() => listener.close(0));
+  return listener.port;
+}
+
+/** What a client is answered that trusts the authority and may show a certificate. */
+function ask(port: number, own: TestAuthority, holder?: string, path = "/v1/kv/a"): Promise<string> {
+  const { ca, cert, key } = own.files(holder ?? "client");
+  const shown = holder === undefined ? {} : { cert: readFileSync(cert), key: readFileSync(key) };
+  const createConnection = () => connect({ host: HOST, port, ca: readFileSync(ca), ...shown });
+  return new Promise((resolve, reject) => {
+    const asked = request({ host: HOST, port, path, createConnection }, async (response) => {
+      let text = `${response.statusCode} `;
+      for await (const part of response.setEncoding("utf8")) text += part;
+      resolve(text);
+    });
+    asked.on("error", reject).end();
+  });
+}
+
+test("serves clients with a certificate of the authority", async () => {
+  const own = authority();
+  expect(await ask(await startSecure(own), own, "client")).toBe("200 served");
+});
+
+test("tells a client without a certificate what is missing, and lets it look whether the node lives", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  expect(await ask(port, own)).toMatch(/^401 .*"no certificate".*see metalraft certs/);
+  expect(await ask(port, own, undefined, "/healthz")).toBe("200 served");
+  expect(await ask(port, own, undefined, "/healthz/../v1/kv/a")).toMatch(/^401/);
+});
+
+/**
+ * Connects and asks several times, each time resuming the session of the time before.
+ * @returns the responses, as they begin
+ */
+async function askAgain(options: ConnectionOptions, times: readonly (() => void)[]): Promise<string[]> {
+  let session: Buffer | undefined;
+  const responses: string[] = [];
+  for (const prepare of times) {
+    prepare();
+    const socket = connect({ host: HOST, ...options, ...(session === undefined ? {} : { session }) });
+    socket.on("session", (given: Buffer) => {
+      session = given;
+    });
+    let text = "";
+    socket.once("secureConnect", () => (text += socket.isSessionReused() ? "resumed: " : "first: "));
+    socket.setEncoding("utf8").on("data", (part: string) => (text += part));
+    socket.write("GET /v1/kv/a HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+    await new Promise((resolve, reject) => socket.on("close", resolve).on("error", reject));
+    responses.push(text.split(" ", 3).join(" "));
+  }
+  return responses;
+}
+
+test.each(["TLSv1.3", "TLSv1.2"] as const)("a session that is resumed proves nothing new: %s", async (maxVersion) => {
+  const own = authority();
+  const port = await startSecure(own);
+  const { ca, cert, key } = own.files("client");
+  const stranger = { port, maxVersion, ca: readFileSync(ca) };
+  const asBefore = () => undefined;
+  expect(await askAgain(stranger, [asBefore, asBefore])).toEqual(["first: HTTP/1.1 401", "resumed: HTTP/1.1 401"]);
+
+  onTestFinished(() => void vi.restoreAllMocks());
+  const nextWeek = Date.now() + 7 * 86_400_000;
+  const afterItsEnd = () => void vi.spyOn(Date, "now").mockReturnValue(nextWeek);
+  const client = { ...stranger, cert: readFileSync(cert), key: readFileSync(key) };
+  expect(await askAgain(client, [asBefore, asBefore, afterItsEnd])).toEqual([
+    ...["first: HTTP/1.1 200", "resumed: HTTP/1.1 200", "resumed: HTTP/1.1 401"],
+  ]);
+});
+
+test("refuses a certificate that another authority has signed", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  const other = authority();
+  const mixed = { files: () => ({ ...other.files("client"), ca: own.files(1).ca }) } as unknown as TestAuthority;
+  expect(await ask(port, mixed, "client")).toMatch(/^401/);
+});
+
+test("refuses a certificate that has expired", async () => {
+  const own = authority();
+  makeCertificates(own.directory, { nodes: [], clients: ["late"], days: -1 });
+  expect(await ask(await startSecure(own), own, "late")).toMatch(/^401 .*CERT_HAS_EXPIRED/);
+});
+
+test("serves everybody if told so", async () => {
+  const own = authority();
+  const port = await startSecure(own, { security: { credentials: own.credentials(1), anonymous: true } });
+  expect(await ask(port, own)).toBe("200 served");
+});
+
+test("tells those that speak no TLS, and is told where nobody speaks it", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  expect(await raw(port, "GET / HTTP/1.1\r\nhost: x\r\n\r\n")).toMatch(
+    /^HTTP\/1.1 400[\s\S]*this port speaks TLS only/,
+  );
+  const plain = await startSecure(own, { security: undefined });
+  await expect(ask(plain, own, "client")).rejects.toThrow(/handshake failure/i);
+});
+
+test.each([
+  ["TLS", "\x16\x03\x01"],
+  ["HTTP/1.1", "GET / HTTP/1.1\r\nhost: x\r\n\r\n"],
+  ["HTTP/2", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"],
+])("a port with or without TLS survives a reset after the first bytes of %s", async (_, first) => {
+  const own = authority();
+  for (const options of [{}, { security: undefined }]) {
+    const port = await startSecure(own, options);
+    const askPlainly = () => raw(port, "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+    const socket = connectPlainly(port, HOST);
+    await once(socket, "connect");
+    // Connections are accepted in order.
+    const [status] = (await askPlainly()).split("\r\n");
+    socket.write(first);
+    await once(socket.resetAndDestroy(), "close");
+    expect((await askPlainly()).split("\r\n")[0]).toBe(status);
+  }
+});
+
+test("over HTTP/2, too, clients without a certificate may look whether the node lives, and no more", async () => {
+  const own = authority();
+  const port = await startSecure(own, { onCall: (_, response) => response.endWithHead({ ":status": 299 }) });
+  const { ca, cert, key } = own.files("client");
+  const trusted = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const statuses = [];
+  for (const options of [trusted, { ca: trusted.ca }]) {
+    const client = connectHttp2(`https://${HOST}:${port}`, options);
+    onTestFinished(() => destroySoon(client));
+    const call = { ":method": "POST", "content-type": "application/grpc" };
+    // Strangers are refused before their requests have come.
+    const held = options === trusted ? { ":path": "/" } : { ":method": "PUT", ":path": "/" };
+    for (const fields of [{ ":path": "/healthz" }, { ":path": "/v1/kv/a" }, call, held]) {
+      const stream = client.request(fields);
+      statuses.push((await once(stream, "response"))[0][":status"]);
+      stream.close();
+    }
+  }
+  expect(statuses).toEqual([200, 200, 299, 200, 200, 401, 401, 401]);
+});
+
+test("too many unfinished handshakes cost the oldest its slot", async () => {
+  const own = authority();
+  const port = await startSecure(own, { maxHandshakes: 2 });
+  const begun = Array.from({ length: 3 }, () => {
+    const socket = connectPlainly(port, HOST).on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    return socket;
+  });
+  const [oldest] = begun;
+  const closed = new Promise((resolve) => oldest?.once("close", resolve));
+  for (const socket of begun) {
+    // The beginning of a handshake, and no more of it.
+    await new Promise((resolve) => socket.write(Buffer.of(22, 3, 1), resolve));
+  }
+  await closed;
+  expect(await ask(port, own, "client")).toBe("200 served");
+});
+
+test("speaks HTTP/2 with clients that offer it, and HTTP/1.1 with all others", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  const { ca, cert, key } = own.files("client");
+  const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const chosen = (ALPNProtocols: string[]) =>
+    new Promise((resolve, reject) => {
+      const socket = connect({ host: HOST, port, ALPNProtocols, ...files }, () => {
+        resolve(socket.alpnProtocol);
+        socket.destroy();
+      });
+      socket.on("error", reject);
+    });
+  const offers = [["http/1.1", "h2"], ["h2"], ["http/1.1"]];
+  expect(await Promise.all(offers.map(chosen))).toEqual(["h2", "h2", "http/1.1"]);
+});
+
+test("a response to a client that has just gone does no harm", async () => {
+  const own = authority();
+  let sent: Promise<void> | undefined;
+  const port = await startSecure(own, {
+    onRequest: (request, response) => {
+      request.socket?.destroy();
+      sent = sendResponse(request, response, textResponse(200, "too late"), false);
+    },
+  });
+  await expect(ask(port, own, "client")).rejects.toThrow();
+  await expect(sent).resolves.toBeUndefined();
+});
