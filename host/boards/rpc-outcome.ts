@@ -8,7 +8,7 @@ import {
   BusyError,
   NotLeaderError,
   OutcomeUnknownError,
-  type RaftError,
+  RaftError,
   StoppedError,
   TooLargeError,
 } from "../node/errors.js";
@@ -55,5 +55,17 @@ function errorOf({ from, leader, status }: RpcResponse, sent: number, { bytes, m
       );
     default:
       return plainErrorOf(status) ?? new StoppedError(`node ${from}, a board, takes no request: ${statusName(status)}`);
+  }
+}
+
+/** A board did not respond to the status check, so the request was never sent to it. */
+export class SilentBoardError extends RaftError {
+  override readonly name = "SilentBoardError";
+  readonly definite = true;
+  constructor(id: number) {
+    super(
+      `node ${id} has no HTTP address in the configuration and answers no request over UDP: if it is a server, give it one ` +
+        `(metalraft add ${id}=host:port,http=host:port)`,
+    );
   }
 }

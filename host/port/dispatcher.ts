@@ -2,14 +2,13 @@
 
 import type { MemoryBudget } from "../base/memory-budget.js";
 import { refuseForeignPage, withoutDialog } from "../http/browsers.js";
-import { HttpError } from "../http/http-error.js";
+import { badRequest, HttpError } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse, RequestHandler } from "../http/message.js";
 import { type BufferedResponse, errorResponse, jsonResponse, sendResponse } from "../http/response.js";
 import { StoppedError } from "../node/errors.js";
-import { fromCluster } from "../server/api/v1/errors.js";
-import { refusePreconditions } from "../server/api/v1/preconditions.js";
 import { ClusterError, outcomeUnknown } from "./cluster/cluster-error.js";
 import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "./cluster/error-codec.js";
+import { fromCluster } from "./cluster/http-errors.js";
 import type { Metrics } from "./metrics.js";
 import { RequestContext } from "./net/http/request-context.js";
 import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
@@ -106,4 +105,11 @@ function notRunning({ definite }: StoppedError): ClusterError {
   return definite
     ? new ClusterError("shutting down", `${reason}: ask another`)
     : outcomeUnknown(reason, "ask another node");
+}
+
+/** Refuses a write whose preconditions would be ignored. */
+function refusePreconditions(context: RequestContext): void {
+  const name = ["if-match", "if-none-match"].find((one) => context.header(one) !== undefined);
+  if (name === undefined) return;
+  throw badRequest(`${name} applies to /v1/kv/<key> only: compare in a transaction (POST /v1/txn) in place of it`);
 }

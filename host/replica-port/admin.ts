@@ -1,4 +1,4 @@
-/** The server's administration routes at a replica. Its members have no HTTP addresses, so peer requests reach them. */
+/** The administration routes of a replica. Its members have no HTTP addresses, so peer requests reach them. */
 
 import { MEMBER_STATUS_PREFIX, RESYNC_PATH, resyncSchema, STATUS_PATH } from "../client/admin-body.js";
 import { TIMEOUT_HEADER } from "../client/headers.js";
@@ -7,22 +7,20 @@ import { type BufferedResponse, jsonResponse } from "../http/response.js";
 import { backupFilePieces } from "../member/backup-file.js";
 import { CorruptError, NotLeaderError, RaftError } from "../node/errors.js";
 import { membersIn } from "../port/cluster/admin-members.js";
-import { type RemoteLeader, refusing } from "../port/cluster/administration.js";
+import { Administration, type RemoteLeader, refusing } from "../port/cluster/administration.js";
 import { ClusterError, outcomeUnknown } from "../port/cluster/cluster-error.js";
 import { LeaderRouter } from "../port/cluster/leader-router.js";
 import { httpAddressIn } from "../port/cluster/served-node.js";
 import { expectParameters, memberId } from "../port/net/http/request-target.js";
 import type { RequestContext, Route } from "../port/net/http/route.js";
 import { adminRoutes, readJson } from "../port/routes/admin.js";
+import { BACKUP_PATH, sendBackup } from "../port/routes/backup.js";
 import { SYSTEM_RUNTIME } from "../port/runtime.js";
 import { NotAppliedError } from "../replica/calls/limits.js";
 import type { BackupSink } from "../replica/operations/operations.js";
 import type { MemberView } from "../replica/operations/remote-admin.js";
 import { clusterOf } from "../replica/parts.js";
 import type { RunningReplica } from "../replica/replica.js";
-import { BACKUP_PATH, sendBackup } from "../server/api/v1/backup-routes.js";
-import { SERVER_CLUSTER } from "../server/cluster/cluster-kind.js";
-import { Forwarder } from "../server/cluster/forwarder.js";
 import { fileBytes } from "../storage/snapshot/format.js";
 import { formatCluster, NO_IDENTITY } from "../transport/cluster-identity.js";
 
@@ -41,24 +39,33 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
     { name: "resync", path: RESYNC_PATH, methods: { POST: (context) => resync(replica, context) } },
     ...adminRoutes({
       node,
-      kind: SERVER_CLUSTER,
-      router: new LeaderRouter({ node, forwarder: new Forwarder(id, 0), isRemoved: () => replica.isRemoved }),
-      remoteLeader: remoteLeaderOf(replica),
+      administration: administrationOf(replica),
       identity: () => operations.parts.record.identity,
-      now: () => SYSTEM_RUNTIME.now(),
-      expectCapable: async (added, all, force) => {
-        // Only a join checks the new member's machine and data.
-        if (added.length > 0)
-          throw new ClusterError("bad change", "a replica adds itself: start it with the option join");
-        if (all.some(({ address }) => httpAddressIn(address) !== undefined))
-          throw new ClusterError(
-            "bad change",
-            "replicas know no HTTP addresses: to move one, restart it with its new address",
-          );
-        await operations.expectStateAmong(all, force);
-      },
     }),
   ];
+}
+
+function administrationOf(replica: RunningReplica): Administration {
+  const { node, operations } = replica;
+  return new Administration({
+    node,
+    router: new LeaderRouter({ node, isRemoved: () => replica.isRemoved }),
+    remoteLeader: remoteLeaderOf(replica),
+    // No read, because a replica whose state differs can still be administered.
+    catchUp: () => node.catchUp(),
+    now: () => SYSTEM_RUNTIME.now(),
+    expectCapable: async (added, all, force) => {
+      // Only a join checks the new member's machine and data.
+      if (added.length > 0)
+        throw new ClusterError("bad change", "a replica adds itself: start it with the option join");
+      if (all.some(({ address }) => httpAddressIn(address) !== undefined))
+        throw new ClusterError(
+          "bad change",
+          "replicas know no HTTP addresses: to move one, restart it with its new address",
+        );
+      await operations.expectStateAmong(all, force);
+    },
+  });
 }
 
 function remoteLeaderOf(replica: RunningReplica): RemoteLeader {

@@ -74,6 +74,7 @@ export class ClusterServices {
   readonly routes: readonly Route[];
   /** Routes every request of this server to the leader. */
   readonly router: LeaderRouter;
+  readonly forwarder: Forwarder;
   /** Asks a peer over HTTP whether this node is still a member. */
   readonly askListing: RemovalMonitorOptions["ask"];
   readonly #identity: IdentityMonitor | undefined;
@@ -94,9 +95,18 @@ export class ClusterServices {
     this.askListing = (peer) => askListing(node, forwarder, peer);
     const router = new LeaderRouter({ node, forwarder, isRemoved, runtime });
     this.router = router;
+    this.forwarder = forwarder;
     const expectCapable: AdministrationOptions["expectCapable"] = async (newMembers) =>
       this.#version?.expectCapable(newMembers);
-    this.administration = new Administration({ node, router, kind, now: () => runtime.now(), expectCapable });
+    this.administration = new Administration({
+      node,
+      router,
+      remoteLeader: kind.remoteLeader(node),
+      // The state must be sound, because it has the users.
+      catchUp: () => node.read("index"),
+      now: () => runtime.now(),
+      expectCapable,
+    });
     const withoutVersions = kind.checkFeature("revisions");
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
     const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;

@@ -5,12 +5,12 @@ import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import type { NodeRecord } from "../member/directory/node-record.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/options.js";
 import { DEFAULT_CLIENT_RATE } from "../port/net/rate-limiter.js";
-import type { NodeTracing } from "../port/net/tracer.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialFiles } from "../transport/tls/credentials.js";
 import type { Passwords } from "./auth/passwords.js";
 import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
+import type { NodeTracing } from "./observe/node-tracing.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_WATCH_PROGRESS_MS, type QuotaSettings } from "./service/limits.js";
 import type { ServerTuning } from "./tuning.js";
 

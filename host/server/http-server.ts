@@ -36,6 +36,7 @@ import { type NodeSources, nodeRoutes, statusBody } from "./api/v1/node-routes.j
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import { expectOwnCluster, type OwnCluster } from "./cluster/cluster-check.js";
 import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
+import type { Forwarder } from "./cluster/forwarder.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { StoreService } from "./service/store-service.js";
 
@@ -46,8 +47,8 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly cluster: bigint;
   /** The kind of cluster. By default, a cluster of servers. */
   readonly kind?: ClusterKind;
-  /** The administration that is shared with other protocols. By default, the server creates its own. */
-  readonly administration?: Administration;
+  /** The administration that is shared with other protocols. */
+  readonly administration: Administration;
   readonly store: StoreService;
   /** Further routes. */
   readonly routes?: readonly Route[];
@@ -68,6 +69,7 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   /** Traces requests. */
   readonly tracer?: Tracer | undefined;
   readonly router: LeaderRouter;
+  readonly forwarder: Forwarder;
   /** The cluster's identity, as far as this node knows it. */
   readonly identity?: () => bigint;
   /** The store's statistics, for the metrics. */
@@ -130,7 +132,7 @@ export class HttpServer {
       store: storeStats,
       traces,
     });
-    const { identity = () => NO_IDENTITY, router } = options;
+    const { identity = () => NO_IDENTITY, forwarder, router } = options;
     this.#cluster = () => ({ cluster, identity: identity(), admitsOlderMembers: kind.transport === "udp" });
     const local = new LocalState({ node, kind, store });
     const told = {
@@ -146,21 +148,14 @@ export class HttpServer {
       ...keyRoutes({ node, machine, router, kind, local, store }),
       ...listRoutes(store, local),
       ...leaseRoutes({ store, maxCommandBytes }),
-      ...adminRoutes({
-        node,
-        router,
-        kind,
-        identity,
-        administration,
-        now: () => this.#runtime.now(),
-      }),
+      ...adminRoutes({ node, identity, administration }),
       ...(options.routes ?? []),
       ...kind.routes,
       ...nodeRoutes(told),
       clusterRoute({
         node,
         kind,
-        forwarder: router.forwarder,
+        forwarder,
         leaders: this.#history,
         now: () => this.#runtime.now(),
         status: () => statusBody(told),

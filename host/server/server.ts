@@ -401,6 +401,7 @@ export class Server {
       rates,
       requestTimeout: this.#tuning.requestTimeout,
       router: this.#services.router,
+      forwarder: this.#services.forwarder,
       identity: () => this.identity,
       tracer: tracing?.tracer,
       routes: [...this.#services.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],

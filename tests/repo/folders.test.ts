@@ -49,6 +49,13 @@ describe("directories", () => {
     expect(graph.get("host/server/api/peer")).toContain("host/server/api/v1");
   });
 
+  it("of the two ports stand on host/port, and the replica's needs nothing of the key-value server", () => {
+    const graph = directoryGraph(files);
+    for (const port of ["host/server", "host/replica-port"]) expect(graph.get(port)).toContain("host/port");
+    for (const shared of ["host/port", "host/replica-port"])
+      expect(graph.get(shared)?.filter((one) => one === "host/server" || one === "host/kv")).toEqual([]);
+  });
+
   it("in a circle are found, although no files are in one", () => {
     const graph = new Map([
       ["host/s/a/one.ts", ["host/s/b/deep/one.ts"]],

@@ -53,6 +53,12 @@ describe("imports", () => {
     expect(loaded.filter((file) => /^(host\/(server|cli|tools)\/|sim\/)/.test(file))).toEqual([]);
   });
 
+  it("a replica's port loads nothing of the key-value server", () => {
+    const loaded = [...loadedWith("host/replica-port/serve-replica.ts")];
+    expect(loaded).toContain("host/port/dispatcher.ts");
+    expect(loaded.filter((file) => /^host\/(server|kv)\//.test(file))).toEqual([]);
+  });
+
   it("`metalraft/replica`, with callHandler, loads nothing of the key-value server", () => {
     const loaded = [...loadedWith("host/replica.ts")];
     expect(loaded).toContain("host/handler/call-handler.ts");

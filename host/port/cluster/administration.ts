@@ -5,12 +5,9 @@
 
 import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "../../client/admin-body.js";
 import { ChangePendingError, RaftError } from "../../node/errors.js";
-import { planChange } from "../../node/membership/change-plan.js";
-import type { Boards } from "../../server/cluster/boards.js";
-import type { ClusterKind } from "../../server/cluster/cluster-kind.js";
-import type { ForwardedRequest } from "../../server/cluster/forwarder.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import { ClusterError, type ClusterErrorCode } from "./cluster-error.js";
+import type { ForwardedRequest } from "./forwarding.js";
 import type { LeaderRouter, Origin } from "./leader-router.js";
 import type { AdministeredNode } from "./served-node.js";
 
@@ -19,9 +16,10 @@ const HINT = `GET ${MEMBERS_PATH} tells`;
 export interface AdministrationOptions {
   readonly node: AdministeredNode;
   readonly router: LeaderRouter;
-  readonly kind: ClusterKind;
-  /** The way to a leader without an HTTP address, as in a cluster of replicas. */
-  readonly remoteLeader?: RemoteLeader;
+  /** The way to a leader without an HTTP address: a replica or a board. */
+  readonly remoteLeader?: RemoteLeader | undefined;
+  /** Waits until this node has applied the committed log. */
+  readonly catchUp: () => Promise<void>;
   /** The clock of deadlines. */
   readonly now: () => number;
   /** Rejects with a {@link ClusterError} if the members could not carry on, as with a release that is too old. */
@@ -100,7 +98,7 @@ export class Administration {
       const deadline = this.options.now() + timeout;
       const ofLeader = await leader.members(timeout);
       // From then on, this node's configuration is as new as the leader's committed one.
-      await this.#catchUp();
+      await this.options.catchUp();
       return refusing(
         change(
           (target, base) => leader.reconfigure(target, { base, force, timeout: deadline - this.options.now() }),
@@ -124,29 +122,9 @@ export class Administration {
   /** Authorizes the caller once the log is applied: a leader may not have applied the latest change of users yet. */
   async #authorize({ origin }: Asked): Promise<void> {
     const { node, now } = this.options;
-    if (node.status.applied < node.status.lastIndex) await this.#catchUp();
+    if (node.status.applied < node.status.lastIndex) await this.options.catchUp();
     await origin.admit?.();
     if (now() >= origin.deadline) throw new ClusterError("not ready", "the leader has not applied its log yet");
-  }
-
-  /** Waits for the log. A server's state must be sound, because it has the users. That of a replica may differ. */
-  #catchUp(): Promise<void> {
-    const { node, remoteLeader } = this.options;
-    return remoteLeader === undefined ? node.read("index") : node.catchUp();
-  }
-
-  #leadingBoard(boards: Boards): RemoteLeader {
-    const { node } = this.options;
-    return {
-      members: () => node.read("index").then(() => membersBody(node)),
-      async reconfigure(target, { base, timeout }) {
-        const { index, ...present } = node.configuration();
-        if (index !== base) throw new ChangePendingError("superseded");
-        await boards.reconfigure(planChange(present, target, "auto"), index, timeout);
-        return node.configuration().index;
-      },
-      transfer: (to, timeout) => boards.transfer(to, timeout),
-    };
   }
 
   #lead<Result>(
@@ -155,13 +133,10 @@ export class Administration {
     act: (remaining: number) => Promise<Result>,
     ask: (leader: RemoteLeader, remaining: number) => Promise<Result>,
   ): Promise<Result> {
-    const { kind, remoteLeader, router } = this.options;
+    const { remoteLeader, router } = this.options;
     const work = {
       act,
-      ask:
-        remoteLeader === undefined
-          ? kind.viaBoard((boards, remaining) => ask(this.#leadingBoard(boards), remaining))
-          : (remaining: number) => ask(remoteLeader, remaining),
+      ask: remoteLeader && ((remaining: number) => ask(remoteLeader, remaining)),
       isDoneHere: () => false,
       effect,
       hint: HINT,

@@ -1,6 +1,6 @@
 /**
- * The error of a request that the cluster carries out, on this node or on the leader. It belongs to no protocol: `api/v1/errors.ts` and
- * `api/etcd/errors.ts` map it for clients, and `error-codec.ts` carries it between nodes.
+ * The error of a request that the cluster carries out, on this node or on the leader. It belongs to no protocol: `http-errors.ts` and
+ * the server's `api/etcd/errors.ts` map it for clients, and `error-codec.ts` carries it between nodes.
  */
 
 /** The error codes that mean that nothing happened, and that another attempt or another node may succeed. */

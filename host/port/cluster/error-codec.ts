@@ -9,8 +9,8 @@ import * as v from "#included/valibot";
 import { DEFINITE_HEADER } from "../../client/headers.js";
 import { type HttpError, LIMIT_HEADER } from "../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../http/response.js";
-import type { MemberResponse } from "../../server/environment/member-client.js";
 import { CLUSTER_ERROR_CODES, ClusterError } from "./cluster-error.js";
+import type { MemberResponse } from "./forwarding.js";
 
 export const CLUSTER_ERROR_TYPE = "application/vnd.metalraft.cluster-error+json";
 

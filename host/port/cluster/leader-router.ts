@@ -1,10 +1,12 @@
 /**
- * The leader router, of which a server has one. It carries out a request before a deadline: at the leader, on whichever node that is, or here if any node can do it.
+ * The leader router. It carries out a request before a deadline: at the leader, on whichever node that is, or here if any node can do it.
  * It tries again only when it is certain that the request had no effect. Reads can always be repeated, because they
  * have no effect. So can requests that take effect once however often they are sent.
  */
 
 import { isError } from "../../base/realms.js";
+import { SilentBoardError } from "../../boards/rpc-outcome.js";
+import { DEFINITE_HEADER } from "../../client/headers.js";
 import {
   BusyError,
   NotLeaderError,
@@ -16,17 +18,11 @@ import {
   TransferringError,
 } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { SilentBoardError } from "../../server/cluster/boards.js";
-import {
-  DEFINITE_HEADER,
-  type ForwardedRequest,
-  type ForwardedResponse,
-  type Forwarder,
-} from "../../server/cluster/forwarder.js";
 import type { Caller } from "../net/caller.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../runtime.js";
 import { ClusterError, type ClusterErrorCode, commandTooLarge, outcomeUnknown } from "./cluster-error.js";
 import { decodeError } from "./error-codec.js";
+import type { ForwardedRequest, MemberResponse, RequestForwarder } from "./forwarding.js";
 import { httpAddressOf } from "./served-node.js";
 
 /** The parts of a node that tell the leader router where a request must be carried out. */
@@ -94,7 +90,7 @@ export type Outcome<Result> =
       /** Whether an earlier attempt may still take effect. */
       readonly uncertain: boolean;
     }
-  | { readonly kind: "forwarded"; readonly response: ForwardedResponse };
+  | { readonly kind: "forwarded"; readonly response: MemberResponse };
 
 /** Why an attempt had no known outcome. */
 interface Retry {
@@ -107,7 +103,8 @@ interface Retry {
 
 export interface LeaderRouterOptions {
   readonly node: LedNode;
-  readonly forwarder: Forwarder;
+  /** Omitted if the members have no HTTP addresses, as in a cluster of replicas. */
+  readonly forwarder?: RequestForwarder | undefined;
   /** Whether this node was removed from the cluster: then it waits in vain for a leader. */
   readonly isRemoved?: (() => boolean) | undefined;
   readonly runtime?: ServerRuntime;
@@ -123,11 +120,6 @@ export class LeaderRouter {
     const { runtime = SYSTEM_RUNTIME } = options;
     this.#options = options;
     this.#runtime = runtime;
-  }
-
-  /** The forwarder, for requests to a particular member. */
-  get forwarder(): Forwarder {
-    return this.#options.forwarder;
   }
 
   /** Call this when the node follows another leader, or leads: requests that wait for one continue. */
@@ -236,9 +228,9 @@ export class LeaderRouter {
       return retry("not leader", reason);
     }
     if (leader === 0) return retry("no leader", "no leader is known: is a quorum up?");
-    const address = httpAddressOf(node, leader);
+    const address = forwarder && httpAddressOf(node, leader);
     if (address === undefined && work.ask !== undefined) return this.#act(work.ask, work, remaining);
-    if (address === undefined) {
+    if (forwarder === undefined || address === undefined) {
       const reason = `the HTTP address of node ${leader}, the leader, is not known here: has it one in the configuration?`;
       return retry("unreachable leader", reason);
     }
@@ -266,7 +258,7 @@ export class LeaderRouter {
     };
   }
 
-  #answered<Result>({ effect }: Work<Result>, response: ForwardedResponse): Outcome<Result> | Retry {
+  #answered<Result>({ effect }: Work<Result>, response: MemberResponse): Outcome<Result> | Retry {
     const { headers, status } = response;
     const definite = headers[DEFINITE_HEADER] === "true";
     const mayRetry = status === 503 ? definite || effect !== "again" : status === 504 && effect === "once";

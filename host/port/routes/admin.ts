@@ -18,13 +18,8 @@ import { badRequest } from "../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../http/response.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { exactly, membersBody, withChange, withMember, withoutMember } from "../cluster/admin-members.js";
-import {
-  Administration,
-  type AdministrationOptions,
-  type Asked,
-  type Edit,
-  refusing,
-} from "../cluster/administration.js";
+import { type Administration, type Asked, type Edit, refusing } from "../cluster/administration.js";
+import type { AdministeredNode } from "../cluster/served-node.js";
 import { describeIssue } from "../net/http/json-error.js";
 import { expectParameters, memberId } from "../net/http/request-target.js";
 import type { RequestContext, Route } from "../net/http/route.js";
@@ -33,9 +28,9 @@ import type { RequestContext, Route } from "../net/http/route.js";
 const MAX_BODY_BYTES = 64 << 10;
 const MEMBER_PREFIX = `${MEMBERS_PATH}/`;
 
-interface AdminRoutesOptions extends AdministrationOptions {
-  /** The administration that is shared with other protocols. By default, the routes create their own. */
-  readonly administration?: Administration | undefined;
+interface AdminRoutesOptions {
+  readonly node: AdministeredNode;
+  readonly administration: Administration;
   /** The cluster's identity, as far as this node knows it. */
   readonly identity: () => bigint;
 }
@@ -67,11 +62,7 @@ export function adminRoutes(options: AdminRoutesOptions): Route[] {
 }
 
 class AdminRoutes {
-  readonly #administration: Administration;
-
-  constructor(private readonly options: AdminRoutesOptions) {
-    this.#administration = options.administration ?? new Administration(options);
-  }
+  constructor(private readonly options: AdminRoutesOptions) {}
 
   /** The members according to the leader, or to this node. */
   members(context: RequestContext): Promise<BufferedResponse> | BufferedResponse {
@@ -84,7 +75,7 @@ class AdminRoutes {
         `consistency=${JSON.stringify(consistency)} is not known here: use leader (the default) or local`,
       );
     }
-    return this.#administration.members(asked(context)).then((members) => this.#membersResponse(members));
+    return this.options.administration.members(asked(context)).then((members) => this.#membersResponse(members));
   }
 
   /** Adds the cluster's identity to the members, so a client can tell that the addresses still lead to this cluster. */
@@ -117,7 +108,7 @@ class AdminRoutes {
   async transfer(context: RequestContext): Promise<BufferedResponse> {
     const [{ to }, body] = await readJson(context, transferSchema);
     expectParameters(context.target.query, []);
-    return jsonResponse(200, await this.#administration.transfer(asked(context, body), to));
+    return jsonResponse(200, await this.options.administration.transfer(asked(context, body), to));
   }
 
   /** Takes a snapshot on this node, whether it leads or not. */
@@ -135,7 +126,7 @@ class AdminRoutes {
     parameters: readonly string[] = [],
   ): Promise<BufferedResponse> {
     expectParameters(context.target.query, parameters);
-    return jsonResponse(200, await this.#administration.change(asked(context, body), edit, isForced(context)));
+    return jsonResponse(200, await this.options.administration.change(asked(context, body), edit, isForced(context)));
   }
 }
 

@@ -13,13 +13,13 @@ import { jsonResponse } from "../../http/response.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { ClusterError } from "../../port/cluster/cluster-error.js";
+import type { ForwardedRequest, MemberResponse } from "../../port/cluster/forwarding.js";
 import { httpAddressOf, isMajority } from "../../port/cluster/served-node.js";
 import { USERS_PATH } from "../../port/net/http/forwarded-paths.js";
 import type { Route } from "../../port/net/http/route.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
-import type { MemberResponse } from "../environment/member-client.js";
+import { type Forwarder, question } from "../cluster/forwarder.js";
 
 /** A node's durable record of whether its cluster may have users. */
 export interface UsersMemory {

@@ -9,7 +9,7 @@ import { isInstance } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import { LeaderService } from "../../boards/leader-service.js";
 import { type StatusLine, statusLineSchema } from "../../boards/operations.js";
-import { responseOf } from "../../boards/rpc-outcome.js";
+import { responseOf, SilentBoardError } from "../../boards/rpc-outcome.js";
 import { MEMBERS_PATH } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../core/configuration.js";
@@ -21,7 +21,6 @@ import {
   BadConfigurationError,
   NotLeaderError,
   OutcomeUnknownError,
-  RaftError,
   StoppedError,
   TransferFailedError,
 } from "../../node/errors.js";
@@ -65,18 +64,6 @@ export interface BoardBody {
   readonly digest: string;
   /** Hex sha256 of its core. */
   readonly core: string;
-}
-
-/** A board did not respond to the status check, so the request was never sent to it. */
-export class SilentBoardError extends RaftError {
-  override readonly name = "SilentBoardError";
-  readonly definite = true;
-  constructor(id: number) {
-    super(
-      `node ${id} has no HTTP address in the configuration and answers no request over UDP: if it is a server, give it one ` +
-        `(metalraft add ${id}=host:port,http=host:port)`,
-    );
-  }
 }
 
 /** The settings that differ for a node in a cluster with boards. */

@@ -1,15 +1,20 @@
 /** The two kinds of cluster: servers alone, over TCP, and a cluster with boards, over UDP. All that differs between them is here. */
 
+import { SilentBoardError } from "../../boards/rpc-outcome.js";
 import type { Capacity } from "../../core/plan.js";
 import { HttpError } from "../../http/http-error.js";
 import { jsonResponse } from "../../http/response.js";
-import { RaftError } from "../../node/errors.js";
+import { ChangePendingError, RaftError } from "../../node/errors.js";
+import { planChange } from "../../node/membership/change-plan.js";
+import { membersBody } from "../../port/cluster/admin-members.js";
+import type { RemoteLeader } from "../../port/cluster/administration.js";
+import type { AdministeredNode } from "../../port/cluster/served-node.js";
 import { expectParameters, memberId } from "../../port/net/http/request-target.js";
 import type { Handler, Route } from "../../port/net/http/route.js";
 import type { ServerRuntime } from "../../port/runtime.js";
 import { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import type { DatagramOptions } from "../environment/environment.js";
-import { type BoardBody, type BoardPlan, Boards, type BoardsOptions, SilentBoardError } from "./boards.js";
+import { type BoardBody, type BoardPlan, Boards, type BoardsOptions } from "./boards.js";
 
 /** The features that boards lack. "revisions" includes all that builds on them: cluster versions, users, watches and leases. */
 export type Feature = "revisions" | "later conditions" | "idempotency keys";
@@ -43,6 +48,8 @@ export interface ClusterKind {
   viaBoard<Result>(
     act: (boards: Boards, remaining: number) => Promise<Result>,
   ): ((remaining: number) => Promise<Result>) | undefined;
+  /** The way to a leading board, for the administration. Undefined in a cluster without boards. */
+  remoteLeader(node: AdministeredNode): RemoteLeader | undefined;
   /** The status of a member without an HTTP address. Never rejects. */
   statusOf(id: number, timeout: number): Promise<MemberStatus>;
   leaderChanged(): void;
@@ -64,6 +71,7 @@ export const SERVER_CLUSTER: ClusterKind = {
   checkFeature: () => undefined,
   start: () => undefined,
   viaBoard: () => undefined,
+  remoteLeader: () => undefined,
   statusOf: async () => ({ status: null, problem: "its HTTP address is not known" }),
   leaderChanged: () => undefined,
   stop: () => undefined,
@@ -109,6 +117,19 @@ class BoardCluster implements ClusterKind {
 
   viaBoard<Result>(act: (boards: Boards, remaining: number) => Promise<Result>) {
     return (remaining: number) => act(this.#boards, remaining);
+  }
+
+  remoteLeader(node: AdministeredNode): RemoteLeader {
+    return {
+      members: () => node.read("index").then(() => membersBody(node)),
+      reconfigure: async (target, { base, timeout }) => {
+        const { index, ...present } = node.configuration();
+        if (index !== base) throw new ChangePendingError("superseded");
+        await this.#boards.reconfigure(planChange(present, target, "auto"), index, timeout);
+        return node.configuration().index;
+      },
+      transfer: (to, timeout) => this.#boards.transfer(to, timeout),
+    };
   }
 
   async statusOf(id: number, timeout: number): Promise<MemberStatus> {

@@ -6,17 +6,18 @@
 import { MISDIRECTED } from "../../client/admin-body.js";
 import { BASE_HEADER, DEFINITE_HEADER, TIMEOUT_HEADER } from "../../client/headers.js";
 import { CLUSTER_ERROR_TYPE, decodeError } from "../../port/cluster/error-codec.js";
+import type {
+  ForwardedRequest,
+  MemberOutcome,
+  MemberResponse,
+  RequestForwarder,
+} from "../../port/cluster/forwarding.js";
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../../port/net/caller.js";
 import type { Tracer } from "../../port/net/tracer.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { ClusterIds } from "../../transport/cluster-identity.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
-import {
-  HttpMemberClient,
-  type MemberClient,
-  type MemberOutcome,
-  type MemberResponse,
-} from "../environment/member-client.js";
+import { HttpMemberClient, type MemberClient } from "../environment/member-client.js";
 import { clusterHeaders } from "./cluster-check.js";
 
 export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };
@@ -42,19 +43,6 @@ export interface ForwarderOptions {
   readonly onMisdirected?: () => void;
 }
 
-export interface ForwardedRequest {
-  readonly method: string;
-  /** Path and query as received. */
-  readonly target: string;
-  readonly body: Uint8Array;
-  /** The client's idempotency key, if it gave one. */
-  readonly idempotencyKey: string | undefined;
-  /** The index of the configuration on which a change of members is based: see {@link BASE_HEADER}. */
-  readonly base?: number | undefined;
-  /** Whether this node reads the response itself, and so asks for typed errors. Otherwise it relays the response to its client. */
-  readonly isCall?: boolean;
-}
-
 const NO_BYTES = new Uint8Array(0);
 
 /** A GET request that this node itself sends to another one. */
@@ -62,11 +50,7 @@ export function question(target: string): ForwardedRequest {
   return { method: "GET", target, body: NO_BYTES, idempotencyKey: undefined, isCall: true };
 }
 
-/** Another node's response, with only the headers that are passed on to the client. */
-export type ForwardedResponse = MemberResponse;
-export type Forwarding = MemberOutcome;
-
-export class Forwarder {
+export class Forwarder implements RequestForwarder {
   readonly #client: MemberClient;
   readonly #scheme: "http" | "https";
   readonly #tracer: Tracer | undefined;
@@ -86,18 +70,13 @@ export class Forwarder {
     this.#client = client ?? new HttpMemberClient(credentials);
   }
 
-  /**
-   * Sends a request to another node, with a `timeout` in ms. Never rejects.
-   * @param caller the client for which the request is sent
-   * @param watch gets a function that ends the wait early; the function that it returns is called when the wait ends
-   */
   async send(
     to: SocketAddress,
     { method, target, body, idempotencyKey, base, isCall }: ForwardedRequest,
     timeout: number,
     caller: Caller = {},
     watch?: (giveUp: (reason: Error) => void) => () => void,
-  ): Promise<Forwarding> {
+  ): Promise<MemberOutcome> {
     const span = this.#tracer?.forward(this.#scheme, to, method, target);
     const { cluster, onMisdirected } = this.options;
     const headers = {

@@ -4,6 +4,7 @@ import { request as httpRequest, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { runAfter } from "../../base/next-tick.js";
+import type { MemberOutcome, MemberResponse } from "../../port/cluster/forwarding.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { Dialer, DialingAgent } from "../../transport/dialer.js";
 import type { SeenAt } from "../../transport/names.js";
@@ -33,19 +34,6 @@ export interface MemberRequest {
   /** Receives a function that gives up early. The function that it returns is called when the request has ended. */
   readonly onStart?: ((giveUp: (reason: Error) => void) => () => void) | undefined;
 }
-
-export interface MemberResponse {
-  readonly status: number;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: Buffer;
-}
-
-export type MemberOutcome =
-  | { readonly kind: "answer"; readonly response: MemberResponse }
-  /** Nothing was sent, so nothing happened. */
-  | { readonly kind: "unreachable"; readonly reason: string; readonly cause?: Error }
-  /** The request was sent, at least in part, and got no response. */
-  | { readonly kind: "unknown"; readonly reason: string; readonly cause?: Error };
 
 export interface MemberClient {
   /** Sends one request, once. Never rejects. The address proves nothing about the server that responds. */

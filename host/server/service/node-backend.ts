@@ -9,6 +9,7 @@ import type { KvMachine, KvResult } from "../../kv/machine.js";
 import { enablesAuth } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { ClusterError, type ClusterErrorCode, WRITE_HINT } from "../../port/cluster/cluster-error.js";
+import type { ForwardedRequest } from "../../port/cluster/forwarding.js";
 import type { LeaderRouter, Origin, Work } from "../../port/cluster/leader-router.js";
 import { isLearner, isWitness } from "../../port/cluster/served-node.js";
 import type { Caller } from "../../port/net/caller.js";
@@ -18,7 +19,7 @@ import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import type { AuthActivation } from "../auth/auth-activation.js";
 import { nodeCaller } from "../auth/tokens.js";
-import { type ForwardedRequest, question } from "../cluster/forwarder.js";
+import { question } from "../cluster/forwarder.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
 export type BackendNode = Pick<

@@ -1,8 +1,8 @@
 /** Span names and paths of requests, by OpenTelemetry's semantic conventions for HTTP. Users' keys are redacted. */
 
 import { MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../port/net/http/forwarded-paths.js";
-import { KEY_PREFIX } from "../../port/net/http/request-target.js";
 import { JSON_PATHS } from "../api/etcd/json-paths.js";
+import { KEY_PREFIX } from "../api/v1/key-target.js";
 import { CLUSTER_PATH } from "../cluster/cluster-body.js";
 
 /** The paths that are not traced, because probes, scrapers and pages request them all the time. */

@@ -15,10 +15,11 @@ import {
   W3CTraceContextPropagator,
 } from "#included/opentelemetry";
 import type { HttpRequest } from "../../http/message.js";
-import type { Change, ForwardedSpan, ServedSpan, Tracer, TracerStats } from "../../port/net/tracer.js";
+import type { ForwardedSpan, ServedSpan, Tracer, TracerStats } from "../../port/net/tracer.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { FORWARDED_HEADER } from "../cluster/forwarder.js";
 import { Code } from "../grpc/status.js";
+import type { Change } from "../observe/node-tracing.js";
 import { methodName, redactedPath, routeName } from "./request-names.js";
 import { Span } from "./span.js";
 

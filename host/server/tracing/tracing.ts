@@ -3,7 +3,8 @@
 import { BasicTracerProvider, DiagLogLevel, diag } from "#included/opentelemetry";
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
-import type { Change, NodeTracing, RoundTrip, Tracer } from "../../port/net/tracer.js";
+import type { Tracer } from "../../port/net/tracer.js";
+import type { Change, NodeTracing, RoundTrip } from "../observe/node-tracing.js";
 import { CountingProcessor } from "./exporter.js";
 import { RequestTracer } from "./request-tracer.js";
 import { createExporter, type TracedProcess, tracerConfig, tracesUrl } from "./settings.js";

@@ -13,8 +13,8 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
-import type { RoundTrip } from "../../port/net/tracer.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { RoundTrip } from "../observe/node-tracing.js";
 import type { Span } from "./span.js";
 
 /** The maximum number of writes that are traced in detail at a time. Others get only the span of their proposal. */

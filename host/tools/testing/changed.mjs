@@ -40,7 +40,10 @@ export const AREAS = [
   [/^sim\/.*(?<!\.md)$/, "campaign tests/sim/cli"],
   [/^sim\/explorer\//, "explorer"],
   [/^(docs\/spec\/|sim\/spec\/|host\/tools\/tlc)/, "spec tests/sim/spec"],
-  [/^(docs\/(guide|examples|reference)\/|README)/, "guide runtimes tests/e2e/library tests/host/server/observe"],
+  [
+    /^(docs\/(guide|examples|reference)\/|README)/,
+    "guide runtimes tests/e2e/library tests/host/server/observe tests/host/port/metrics.test.ts",
+  ],
   [/\.md$|^(docs\/|host\/tools\/docs\/|typedoc)/, "site"],
   [/^(host|sim)\/(.*\/)?index\.ts$|^host\/\w+\.ts$/, "tsc site package tests/e2e/released"],
   [/^(host\/tools|\.github|\.ci)\//, "tests/gate"],

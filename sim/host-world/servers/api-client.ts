@@ -3,7 +3,7 @@
  */
 
 import { authorization, type Login } from "../../../host/client/admin-client.js";
-import type { MemberOutcome } from "../../../host/server/environment/member-client.js";
+import type { MemberOutcome } from "../../../host/port/cluster/forwarding.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Addressee, ServerContext } from "./context.js";
 import { type SimRequest, sendRequest } from "./http.js";

@@ -1,6 +1,6 @@
 /** Backups of a simulated cluster: taken over HTTP, and restored by the production code. */
 
-import { INDEX_HEADER, TERM_HEADER } from "../../../host/server/api/v1/backup-routes.js";
+import { INDEX_HEADER, TERM_HEADER } from "../../../host/port/routes/backup.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { restoreDirectory } from "../../../host/server/lifecycle/restore.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";

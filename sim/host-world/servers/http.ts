@@ -3,7 +3,8 @@
  * swallows them, a drop resets the connection, and a delay can bring a request after its sender has given up.
  */
 
-import type { MemberClient, MemberOutcome, MemberRequest } from "../../../host/server/environment/member-client.js";
+import type { MemberOutcome } from "../../../host/port/cluster/forwarding.js";
+import type { MemberClient, MemberRequest } from "../../../host/server/environment/member-client.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import type { Endpoint, Resolver, ServerContext } from "./context.js";

@@ -8,7 +8,7 @@ import { LeaderRouter } from "../../../host/port/cluster/leader-router.js";
 import { Forwarder } from "../../../host/server/cluster/forwarder.js";
 import { HttpServer } from "../../../host/server/http-server.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
-import { storeOn } from "../../host/server/api/v1/http-fixture.js";
+import { administrationOn, storeOn } from "../../host/server/api/v1/http-fixture.js";
 import { boardIsBuilt } from "../../support/processes/board.js";
 import { BOARDS_CLUSTER, type Kind, ServeCluster } from "../../support/processes/cluster.js";
 import { HOST } from "../../support/processes/http-client.js";
@@ -96,12 +96,15 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
     await cluster.start(4);
     await cluster.onConsole(FIRST, `add 4 ${cluster.address(4)}`);
     const { machine, node } = cluster.library(4);
-    const router = new LeaderRouter({ node, forwarder: new Forwarder(4, 65_536) });
+    const forwarder = new Forwarder(4, 65_536);
+    const router = new LeaderRouter({ node, forwarder });
     const service = new HttpServer({
       node,
       machine,
       cluster: BigInt(BOARDS_CLUSTER),
       router,
+      forwarder,
+      administration: administrationOn(node, router),
       store: storeOn(node, machine, router),
       transport: emptyStats,
       storage: () => ({ syncs: 0, bytes: 0 }),

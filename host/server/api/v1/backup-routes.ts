@@ -3,23 +3,11 @@
  * backup` writes it to a file.
  */
 
-import { sendPieces, sendStream } from "../../../http/backpressure.js";
 import type { BufferedResponse } from "../../../http/response.js";
-import { MAX_IDLE_MS } from "../../../port/cluster/idle-limit.js";
 import { expectParameters } from "../../../port/net/http/request-target.js";
 import type { RequestContext, Route } from "../../../port/net/http/route.js";
-import type { EntryPosition } from "../../../traits/machine.js";
+import { BACKUP_PATH, sendBackup } from "../../../port/routes/backup.js";
 import type { BackupSource } from "../../cluster/backup-source.js";
-
-export const BACKUP_PATH = "/v1/backup";
-/** The response header with the log index of the backed-up state. */
-export const INDEX_HEADER = "metalraft-index";
-export const TERM_HEADER = "metalraft-term";
-/**
- * The length of a replica's backup, because a proxy may drop or replace `Content-Length`. A server does not know the
- * length beforehand, but its state shows where it ends.
- */
-export const BYTES_HEADER = "metalraft-bytes";
 
 export function backupRoute(source: BackupSource): Route {
   return { name: "backup", path: BACKUP_PATH, methods: { GET: (context) => backup(context, source) } };
@@ -35,23 +23,4 @@ async function backup(context: RequestContext, source: BackupSource): Promise<Bu
   } finally {
     image.return();
   }
-}
-
-export async function sendBackup(
-  context: RequestContext,
-  { bytes, index, term }: EntryPosition & { readonly bytes?: number },
-  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-): Promise<BufferedResponse> {
-  const headers = {
-    "content-type": "application/octet-stream",
-    [INDEX_HEADER]: String(index),
-    [TERM_HEADER]: String(term),
-    ...(bytes !== undefined && { "content-length": String(bytes), [BYTES_HEADER]: String(bytes) }),
-  };
-  const { response } = context;
-  // Socket buffers take megabytes, so the progress of a slow download shows only at long intervals.
-  response.stalledReaderMs = MAX_IDLE_MS;
-  const isWanted = context.begin({ ...headers, "cache-control": "no-store" });
-  if (isWanted) await (Symbol.iterator in pieces ? sendPieces(response, pieces) : sendStream(response, pieces));
-  return { status: 200, headers, body: "" };
 }

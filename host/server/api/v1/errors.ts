@@ -1,15 +1,11 @@
-/** The errors of the store's service and of the cluster, as HTTP errors. */
+/** The errors of the store's service, as HTTP errors. */
 
 import { isInstance } from "../../../base/realms.js";
-import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../../http/http-error.js";
+import { badRequest, HttpError, type HttpErrorName, unavailable } from "../../../http/http-error.js";
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
-import {
-  type ClusterError,
-  type ClusterErrorCode,
-  outcomeUnknown,
-  WRITE_HINT,
-} from "../../../port/cluster/cluster-error.js";
+import { outcomeUnknown, WRITE_HINT } from "../../../port/cluster/cluster-error.js";
+import { CHALLENGE, fromCluster } from "../../../port/cluster/http-errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
 
 const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
@@ -22,39 +18,6 @@ const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrNotSupportedForLearner: "no state",
   ErrTimeout: "no leader",
 };
-
-const STATUS: Readonly<Record<ClusterErrorCode, number>> = {
-  "bad request": 400,
-  "not logged in": 401,
-  "no permission": 403,
-  "not found": 404,
-  "unknown node": 404,
-  "too slow": 408,
-  "change pending": 409,
-  "not caught up": 409,
-  "transfer failed": 409,
-  "no quorum": 409,
-  "snapshot failed": 409,
-  "member exists": 409,
-  "too large": 413,
-  "wrong cluster": 421,
-  "no voter": 422,
-  "bad change": 422,
-  "internal error": 500,
-  "no leader": 503,
-  "not leader": 503,
-  "unreachable leader": 503,
-  "not ready": 503,
-  transferring: 503,
-  busy: 503,
-  "shutting down": 503,
-  "no state": 503,
-  "outcome unknown": 504,
-  full: 507,
-};
-
-/** The challenge that makes browsers ask for a name and password. Tokens are accepted too. */
-const CHALLENGE = { "www-authenticate": 'Basic realm="metalraft", charset="UTF-8"' };
 
 /**
  * Runs a store operation, and converts its errors.
@@ -84,14 +47,6 @@ export function permit(
 /** Rethrows an error, converting a StoreError into an {@link HttpError}. */
 export function refuse(error: unknown): never {
   throw error instanceof StoreError ? toHttpError(error) : error;
-}
-
-export function fromCluster({ code, definite, limit, message }: ClusterError): HttpError {
-  const headers = {
-    ...(code === "not logged in" && CHALLENGE),
-    ...(limit !== undefined && { [LIMIT_HEADER]: String(limit) }),
-  };
-  return new HttpError(STATUS[code], code === "member exists" ? "bad change" : code, message, definite, headers);
 }
 
 export function toHttpError({ code, definite, message }: StoreError): HttpError {

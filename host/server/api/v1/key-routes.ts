@@ -7,16 +7,10 @@ import type { KvEntry, KvMachine } from "../../../kv/machine.js";
 import { CorruptError } from "../../../node/errors.js";
 import { isWitness, keepsState } from "../../../port/cluster/served-node.js";
 import type { RequestContext } from "../../../port/net/http/request-context.js";
-import {
-  ANY_LENGTH,
-  type Consistency,
-  consistencyOf,
-  KEY_PREFIX,
-  keyOf,
-} from "../../../port/net/http/request-target.js";
 import type { Route } from "../../../port/net/http/route.js";
 import type { Permit } from "../../auth/access-control.js";
 import { permit, refuse } from "./errors.js";
+import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "./key-target.js";
 import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
 import type { LocalState } from "./local-state.js";
 import { conditionalRead, entityTag, MOD_INDEX_HEADER } from "./preconditions.js";

@@ -8,14 +8,15 @@ import { type BufferedResponse, errorResponse, jsonResponse } from "../../../htt
 import { type KvCommand, KvCommandError, type KvCompare, type KvOperation } from "../../../kv/command.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import type { TxnRequest } from "../../../kv/types.js";
+import type { ForwardedRequest } from "../../../port/cluster/forwarding.js";
 import { longJsonResponse } from "../../../port/net/http/long-response.js";
 import type { RequestContext } from "../../../port/net/http/request-context.js";
-import { expectParameters, keyOf } from "../../../port/net/http/request-target.js";
-import type { ForwardedRequest } from "../../cluster/forwarder.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
 import type { StoreService } from "../../service/store-service.js";
 import { CommandWriter, type CommandWriterOptions } from "../../service/write/command-writer.js";
 import { refuse, withStore } from "./errors.js";
 import { idempotencyKeyOf, idempotentResponse, refuseIdempotencyKey } from "./idempotency.js";
+import { keyOf } from "./key-target.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
 import { formatTransaction, hasLongKey, parseTransaction } from "./txn-json.js";

@@ -10,11 +10,12 @@ import { badRequest, HttpError } from "../../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import { describeIssue } from "../../../port/net/http/json-error.js";
 import { longJsonResponse } from "../../../port/net/http/long-response.js";
-import { expectParameters, KEY_PREFIX, keyOf } from "../../../port/net/http/request-target.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
 import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { withStore } from "./errors.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
+import { KEY_PREFIX, keyOf } from "./key-target.js";
 
 const PREFIX = "/v1/leases/";
 /** The longest JSON of a request for a lease, in bytes. */

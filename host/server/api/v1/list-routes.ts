@@ -9,13 +9,14 @@ import type { BufferedResponse } from "../../../http/response.js";
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type { KeyRange, RangeResult } from "../../../kv/types.js";
 import { longJsonResponse } from "../../../port/net/http/long-response.js";
-import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../../port/net/http/request-target.js";
+import { expectParameters } from "../../../port/net/http/request-target.js";
 import type { RequestContext, Route } from "../../../port/net/http/route.js";
 import { hearsOfChanges } from "../../service/readiness.js";
 import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
 import { toHttpError, withStore } from "./errors.js";
+import { ANY_LENGTH, CONSISTENCIES, checkKey } from "./key-target.js";
 import type { LocalState } from "./local-state.js";
 
 const DEFAULT_LIMIT = 1000;

@@ -1,14 +1,14 @@
 /** The routes for a node's own status, metrics, liveness and readiness. These requests are never forwarded. */
 
 import { type MemberBody, STATUS_PATH } from "../../../client/admin-body.js";
-import { type BufferedResponse, jsonResponse, textResponse } from "../../../http/response.js";
+import { jsonResponse } from "../../../http/response.js";
 import { checkReadiness } from "../../../member/readiness.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import { membersBody } from "../../../port/cluster/admin-members.js";
 import { type AdministeredNode, isWitness } from "../../../port/cluster/served-node.js";
 import type { Metrics } from "../../../port/metrics.js";
-import { expectParameters } from "../../../port/net/http/request-target.js";
-import type { Handler, Route, RouteAccess } from "../../../port/net/http/route.js";
+import type { Route } from "../../../port/net/http/route.js";
+import { plain, probeRoutes } from "../../../port/routes/probes.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
@@ -30,9 +30,6 @@ interface NodeRoutesOptions extends NodeSources {
   readonly metrics: Metrics;
   readonly local: Pick<LocalState, "isPartial">;
 }
-
-/** The parameters of probes made for etcd: to list the checks, and to leave some out. There is only one check here. */
-const PROBE_PARAMETERS = ["verbose", "exclude"];
 
 /** The response to `GET /v1/status`. */
 export interface StatusBody extends NodeStatus {
@@ -67,65 +64,6 @@ export function nodeRoutes(options: NodeRoutesOptions): Route[] {
       checkReadiness: () => checkReadiness(node, !local.isPartial || isWitness(node)),
     }),
   ];
-}
-
-/** @returns why a probe fails; undefined if it passes */
-type Check = () => string | undefined;
-
-interface ProbeOptions {
-  readonly metrics: Metrics;
-  readonly metricsAccess: RouteAccess;
-  readonly checkReadiness: Check;
-  readonly checkLiveness?: Check;
-}
-
-/** The metrics and probes of a server or a replica. */
-export function probeRoutes({ checkLiveness, checkReadiness, metrics, metricsAccess }: ProbeOptions): Route[] {
-  const open = (name: string, GET: Handler): Route => ({
-    name,
-    path: `/${name}`,
-    access: "everybody",
-    methods: { GET },
-  });
-  return [
-    {
-      name: "metrics",
-      path: "/metrics",
-      access: metricsAccess,
-      methods: { GET: plain(async () => textResponse(200, await metrics.text(), metrics.contentType)) },
-    },
-    open(
-      "healthz",
-      plain(() => verdict(checkLiveness?.(), "ok")),
-    ),
-    open(
-      "readyz",
-      probe((isVerbose) => verdict(checkReadiness(), isVerbose ? "[+]ready ok\nok" : "ready")),
-    ),
-    open(
-      "livez",
-      probe((isVerbose) => verdict(checkLiveness?.(), isVerbose ? "[+]process ok\nok" : "ok")),
-    ),
-  ];
-}
-
-function verdict(problem: string | undefined, success: string): BufferedResponse {
-  return textResponse(problem === undefined ? 200 : 503, `${problem ?? success}\n`);
-}
-
-/** A handler of a resource without parameters. */
-function plain(respond: () => Promise<BufferedResponse> | BufferedResponse): Handler {
-  return ({ target }) => {
-    expectParameters(target.query, []);
-    return respond();
-  };
-}
-
-function probe(respond: (isVerbose: boolean) => BufferedResponse): Handler {
-  return ({ target: { query } }) => {
-    expectParameters(query, PROBE_PARAMETERS);
-    return respond(query.has("verbose"));
-  };
 }
 
 export function statusBody({

@@ -78,10 +78,3 @@ export function preconditionFailed(headers: Readonly<Record<string, string>> = {
   const message = "the key is not as If-Match or If-None-Match asks: read it again, and decide anew";
   return new HttpError(412, "precondition failed", message, true, headers);
 }
-
-/** Refuses a write whose preconditions would be ignored. */
-export function refusePreconditions(context: RequestContext): void {
-  const name = ["if-match", "if-none-match"].find((one) => context.header(one) !== undefined);
-  if (name === undefined) return;
-  throw badRequest(`${name} applies to /v1/kv/<key> only: compare in a transaction (POST /v1/txn) in place of it`);
-}

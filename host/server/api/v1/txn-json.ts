@@ -14,7 +14,7 @@ import { reasonOf } from "../../../base/fs-errors.js";
 import { badRequest } from "../../../http/http-error.js";
 import { type KvCompare, type KvOperation, MAX_KEY_BYTES } from "../../../kv/command.js";
 import { describeIssue } from "../../../port/net/http/json-error.js";
-import { ANY_LENGTH, checkKey } from "../../../port/net/http/request-target.js";
+import { ANY_LENGTH, checkKey } from "./key-target.js";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 /** The error for a bad operation. It also lists those of rich-transaction.ts, because a misspelled one ends up here. */

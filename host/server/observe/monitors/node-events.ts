@@ -10,10 +10,10 @@ import type { ConfigurationInfo, MemberInfo } from "../../../core/configuration.
 import { type MemberNotice, TORN_TAIL } from "../../../member/notices.js";
 import { LostDataError } from "../../../member/roster.js";
 import type { NodeNotice } from "../../../node/raft-node.js";
-import type { Change } from "../../../port/net/tracer.js";
 import type { SnapshotInfo } from "../../../storage/snapshot/store.js";
 import type { TornTail } from "../../../storage/wal/wal.js";
 import type { Notice } from "../../../transport/notice.js";
+import type { Change } from "../node-tracing.js";
 import type { DiskSpace } from "./disk-space.js";
 
 /** A sync of the log that takes longer, in ms, is an event. */

@@ -11,12 +11,12 @@ import { guarded } from "../../../kv/guard.js";
 import type { KvMachine, KvResult } from "../../../kv/machine.js";
 import { NotLeaderError } from "../../../node/errors.js";
 import { commandTooLarge, KEYED_HINT, outcomeUnknown, WRITE_HINT } from "../../../port/cluster/cluster-error.js";
+import type { ForwardedRequest } from "../../../port/cluster/forwarding.js";
 import type { LeaderRouter, Origin, Outcome } from "../../../port/cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../../../port/cluster/served-node.js";
 import { encodeEnvelope } from "../../../session/envelope.js";
 import type { Permit } from "../../auth/access-control.js";
 import type { ClusterKind, Feature } from "../../cluster/cluster-kind.js";
-import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import type { Write, WritePath } from "./write-path.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";

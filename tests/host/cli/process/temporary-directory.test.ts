@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
-import { INDEX_HEADER, TERM_HEADER } from "../../../../host/server/api/v1/backup-routes.js";
+import { INDEX_HEADER, TERM_HEADER } from "../../../../host/port/routes/backup.js";
 import { RemotePipe } from "../../../../sim/engines/remote/pipe.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 

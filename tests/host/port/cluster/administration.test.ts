@@ -24,7 +24,7 @@ test.each<[string, (administration: Administration, asked: Asked) => Promise<unk
   const options = {
     node,
     router: { call: (work: Work<unknown>) => work.act(1000) },
-    kind: { viaBoard: () => undefined },
+    catchUp: node.read,
     now: () => 0,
   };
   const admit = async () => {

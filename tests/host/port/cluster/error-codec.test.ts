@@ -6,8 +6,8 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { type BufferedResponse, errorResponse } from "../../../../host/http/response.js";
 import { CLUSTER_ERROR_CODES, ClusterError } from "../../../../host/port/cluster/cluster-error.js";
 import { CLUSTER_ERROR_TYPE, decodeError, encodeError } from "../../../../host/port/cluster/error-codec.js";
+import { fromCluster } from "../../../../host/port/cluster/http-errors.js";
 import { toRpcError } from "../../../../host/server/api/etcd/errors.js";
-import { fromCluster } from "../../../../host/server/api/v1/errors.js";
 import { HOST, startService } from "../../server/api/v1/http-fixture.js";
 
 function received({ body, headers, status }: BufferedResponse) {

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MEMBERS_PATH, TRANSFER_PATH } from "../../../../host/client/admin-body.js";
 import { encodeRequest, NOBODY } from "../../../../host/kv/request.js";
 import { REQUESTS_PATH } from "../../../../host/port/net/http/forwarded-paths.js";
+import { BACKUP_PATH } from "../../../../host/port/routes/backup.js";
 import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import {
   AuthService,
@@ -14,7 +15,6 @@ import {
   WatchService,
 } from "../../../../host/server/api/etcd/messages.js";
 import { MAX_UNCHECKED_CALLS } from "../../../../host/server/api/etcd/services/memory-guard.js";
-import { BACKUP_PATH } from "../../../../host/server/api/v1/backup-routes.js";
 import { Code } from "../../../../host/server/grpc/status.js";
 import { startServer } from "../../../../host/server/index.js";
 import { freeNodePorts, Nodes } from "../service/nodes.js";

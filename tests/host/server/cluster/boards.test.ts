@@ -1,9 +1,10 @@
 /** A server's handling of boards' responses: done, safe to retry, or unknown. */
 
 import { describe, expect, it } from "vitest";
+import { SilentBoardError } from "../../../../host/boards/rpc-outcome.js";
 import { MemberRole, StatusCode } from "../../../../host/core/abi.js";
 import type { KvCommand } from "../../../../host/kv/command.js";
-import { Boards, SilentBoardError } from "../../../../host/server/cluster/boards.js";
+import { Boards } from "../../../../host/server/cluster/boards.js";
 import type { RequestOptions, RequestOutcome } from "../../../../host/transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../../../host/transport/udp/rpc-format.js";
 

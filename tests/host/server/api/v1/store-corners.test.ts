@@ -5,8 +5,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { Http1Response } from "../../../../../host/http/node-messages.js";
 import { DiskMonitor } from "../../../../../host/node/monitors/disk-monitor.js";
+import { sendBackup } from "../../../../../host/port/routes/backup.js";
 import { SYSTEM_RUNTIME } from "../../../../../host/port/runtime.js";
-import { sendBackup } from "../../../../../host/server/api/v1/backup-routes.js";
 import { freeNodePorts, Nodes } from "../../service/nodes.js";
 import { startingStore } from "../../service/starting-store.js";
 
