@@ -60,7 +60,7 @@ export interface RaftNodeOptions<Result> {
   readonly proposalTimeout?: number;
   /** How long a membership change may take, in ms. Default 30,000. */
   readonly changeTimeout?: number;
-  /** How long `transfer` waits for the next leader, in ms. Default 10,000. */
+  /** How long `transfer` waits for the next leader, in ms. Default: ten election timeouts, and at least 10,000. */
   readonly transferTimeout?: number;
   /** The source of later ticks, alarms and randomness. Default: this process's. */
   readonly runtime?: Runtime;
@@ -148,6 +148,7 @@ export interface NodeNotice {
 
 export const DEFAULT_PROPOSAL_TIMEOUT = 10_000;
 export const DEFAULT_CHANGE_TIMEOUT = 30_000;
-export const DEFAULT_TRANSFER_TIMEOUT = 10_000;
+/** The core gives up a transfer after at most seven election timeouts, and the election may take three more. */
+export const defaultTransferTimeout = (electionTimeout: number): number => Math.max(10_000, 10 * electionTimeout);
 export const DEFAULT_SNAPSHOT_ENTRIES = 100_000;
 export const DEFAULT_SNAPSHOT_BYTES = 64 << 20;
