@@ -2,6 +2,7 @@
 
 import { Plan } from "../abi/plan";
 import { brokenInvariant } from "../raft/invariants";
+import { earlierOf } from "../state/base-configuration";
 import { lowestKnown } from "../state/terms";
 import { LogModel } from "./log-model";
 import { newNode, newPlan, Random } from "./node-kit";
@@ -13,6 +14,7 @@ let removed = 0;
 let removedBefore = 0;
 let rolledBack = 0;
 let rolledBackToBase = 0;
+let rolledBackPastBase = 0;
 let forgotten = 0;
 
 function assertAll(log: LogModel, random: Random): void {
@@ -48,12 +50,13 @@ function append(log: LogModel, random: Random, term: u64): void {
 
 function remove(log: LogModel, random: Random): void {
   const n = log.n;
-  // Not further back than a follower can: a configuration that has left the window cannot be rolled back.
-  const lowest = max(max(n.commit, lowestKnown(n)), n.baseIndex) + 1;
+  // Not further back than a follower can: only one configuration that has left the window can be rolled back.
+  const lowest = max(max(n.commit, lowestKnown(n)), earlierOf(n).index) + 1;
   if (lowest > n.last) return;
   const from = between(random, random.below(2) == 0 ? max(lowest, min(n.first, n.last)) : lowest, n.last);
   removed++;
   if (from < n.first) removedBefore++;
+  if (n.baseIndex >= from) rolledBackPastBase++;
   if (n.configurationIndex >= from) {
     rolledBack++;
     if (log.configurationBelow(from) == n.baseIndex) rolledBackToBase++;
@@ -87,7 +90,7 @@ function run(plan: Plan, seed: u32, rounds: u32, termEvery: u32, commitEvery: u3
 }
 
 beforeEach(() => {
-  refused = wraps = removed = removedBefore = rolledBack = rolledBackToBase = forgotten = 0;
+  refused = wraps = removed = removedBefore = rolledBack = rolledBackToBase = rolledBackPastBase = forgotten = 0;
 });
 
 describe("the window, through any sequence of appends, durability reports, commits, applies and truncations", () => {
@@ -103,6 +106,7 @@ describe("the window, through any sequence of appends, durability reports, commi
     expect(removedBefore).toBeGreaterThan(10);
     expect(rolledBack).toBeGreaterThan(20);
     expect(rolledBackToBase).toBeGreaterThan(10);
+    expect(rolledBackPastBase).toBeGreaterThan(10);
   });
 
   it("is the end of the log, when there are more terms than are remembered", () => {
