@@ -13,8 +13,10 @@ import { RequestBody } from "../http/request-body.js";
 import { sendResponse } from "../http/response.js";
 import { toWebRequest } from "../http/web-messages.js";
 import type { MemberRuntime } from "../member/runtime.js";
+import { framesOf, textOf } from "../replica/calls/handler-monitor.js";
+import { isExposed } from "../replica/state/outcome.js";
 import type { Body, Recipient } from "./call-target.js";
-import { failureOf, isCallerError } from "./failures.js";
+import { failureOf, isCallerError, mask } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, type Format, requestFormat, responseFormat } from "./formats.js";
 import type { Notify } from "./notices.js";
 import { OWN_ORIGIN } from "./origins.js";
@@ -33,6 +35,7 @@ export interface ContextResources extends ClientResources {
   /** Whether the port is closing, so that a response also ends its connection. */
   isClosing(): boolean;
   readonly notice: Notify;
+  readonly exposeErrors: boolean;
 }
 
 export class CallContext implements Recipient {
@@ -143,14 +146,22 @@ export class CallContext implements Recipient {
     return sendResponse(request, response, { status, headers, body }, this.resources.isClosing(), this.#body.isUnread);
   }
 
-  /** Turns an error into the failure for the client. The details of a bad caller go only to the operator. */
-  report(error: unknown): Failure {
+  /** Turns an error into the failure for the client. The details of a bad caller or a masked error go to the operator. */
+  report(error: unknown, name = this.route.name): Failure {
     if (isCallerError(error))
       this.resources.notice({
         kind: "authorize-failed",
         message: `authorize has named a bad caller: ${reasonOf(error)}`,
       });
-    return failureOf(error);
+    const failure = failureOf(error);
+    if (failure.thrown === undefined || this.resources.exposeErrors || isExposed(error)) return failure;
+    const masked = mask(failure);
+    const effect = "its caller got only the name and the code of this error, which lacks expose: true";
+    const message = `"${name}" has thrown, and ${effect}: ${textOf(error)}`;
+    // A frequent refusal must not hide a rare bug.
+    const topic = JSON.stringify([name, masked.thrown]);
+    this.resources.notice({ kind: "error-masked", message, frames: framesOf(error) }, topic);
+    return masked;
   }
 
   sendError(error: unknown): Promise<void> | void {

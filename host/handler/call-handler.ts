@@ -21,7 +21,13 @@ import {
 import { expectReplica, replicaTarget } from "./replica-target.js";
 import { type CallRoute, routeBelow, routeOf } from "./requests.js";
 
-const OPTIONS = ["calls", "prefix", "authorize", "allowedOrigins"] satisfies (keyof CallHandlerOptions)[];
+const OPTIONS = [
+  "calls",
+  "prefix",
+  "authorize",
+  "allowedOrigins",
+  "exposeErrors",
+] satisfies (keyof CallHandlerOptions)[];
 
 /** A request below a mount point. Express strips that from `url`, and keeps the whole path in `originalUrl`. */
 type MountedMessage = IncomingMessage & { readonly originalUrl?: string };
@@ -68,6 +74,10 @@ export function callHandler<C, Q, Caller, Name extends string = string, Context 
   const untyped = options as CallHandlerOptions;
   checkHandlerOptions(untyped, [...target.commandNames, ...target.queryNames]);
   const prefix = options.prefix === undefined ? undefined : parsePrefix(options.prefix);
+  if (untyped.authorize === undefined) {
+    const hint = "give a function that checks the request's login, or authorize: () => true for a public API";
+    throw new TypeError(`callHandler has no authorize, so anybody could make these calls: ${hint}`);
+  }
   const protocol = new CallProtocol(target, untyped);
 
   const findRoute = (url = "", wholeUrl = url) => (prefix === undefined ? routeOf(url) : routeBelow(prefix, wholeUrl));

@@ -20,7 +20,7 @@ import { failureOf } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, JSON_FORMAT } from "./formats.js";
 import { LiveQueries, type LiveQueriesOptions, StreamLimitError, type Subscribe } from "./live-queries.js";
 import { rateLimited } from "./notices.js";
-import type { CallHandlerOptions, RequestedCall } from "./options.js";
+import type { CallSettings, RequestedCall } from "./options.js";
 import { checkOrigin, preflightHeaders } from "./origins.js";
 import {
   type CallRoute,
@@ -42,7 +42,7 @@ const LIST_BYTES = 2 * MAX_BATCH_BYTES;
 /** The interval at which a large batch checks that its extra time is still of use. */
 const BATCH_CHECK_MS = 250;
 
-export interface CallProtocolOptions extends CallHandlerOptions, Pick<LiveQueriesOptions, "pinConnection"> {
+export interface CallProtocolOptions extends CallSettings, Pick<LiveQueriesOptions, "pinConnection"> {
   /** Throws an HttpError if the port itself refuses a request, as for its token. */
   readonly checkRequest?: (request: HttpRequest) => void;
   readonly onRefused?: (reason: HttpErrorName) => void;
@@ -60,12 +60,12 @@ export class CallProtocol {
     private readonly target: CallTarget,
     private readonly options: CallProtocolOptions,
   ) {
-    const { authorize, pinConnection } = options;
+    const { authorize, exposeErrors = false, pinConnection } = options;
     const { budget, runtime } = target;
     const notice = rateLimited(target);
     this.#authorizer = authorize && new Authorizer(authorize, target, notice);
     this.#live = new LiveQueries({ target, notice, pinConnection, renews: authorize !== undefined });
-    this.#resources = { budget, runtime, notice, isClosing: () => this.#isClosed };
+    this.#resources = { budget, runtime, notice, exposeErrors, isClosing: () => this.#isClosed };
   }
 
   /** Serves one request. Resolves with the HTTP status when the response has ended. */
@@ -174,6 +174,7 @@ export class CallProtocol {
     parametersOf(context.route, []);
     const queries = parseStreamQueries(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
     const subscribers = queries.map(([name, input, consistency, digest]) => ({
+      name,
       subscribe: this.#subscriber(context, name, () => decodeInput(CBOR_FORMAT, input), consistency),
       digest,
     }));
@@ -212,7 +213,7 @@ export class CallProtocol {
         const options = { caller: admitted.value, encode, key: key ?? undefined, recipient, signal, ticket, timeout };
         return await this.target.command(name, decodeInput(CBOR_FORMAT, bytes), options);
       } catch (error) {
-        return format.encode(context.report(error));
+        return format.encode(context.report(error, name));
       }
     };
     const replies = await Promise.all(commands.map(submit));

@@ -96,8 +96,8 @@ export class EventStream {
     }
   }
 
-  sendFailure(error: unknown, id?: number): Promise<void> {
-    const bytes = encodeData(this.context.report(error));
+  sendFailure(error: unknown, id?: number, name?: string): Promise<void> {
+    const bytes = encodeData(this.context.report(error, name));
     const event = () => `event: ${FAILURE_EVENT}\ndata: ${this.context.format.eventData(bytes)}\n\n`;
     return this.#send(EVENT_GROWTH * bytes.length, id, event);
   }

@@ -4,7 +4,7 @@ import { reasonOf } from "../base/fs-errors.js";
 import { isError } from "../base/realms.js";
 import type { Failure } from "../client/replica/protocol.js";
 import { HttpError } from "../http/http-error.js";
-import { InputError } from "../machine/inputs.js";
+import { InputError, isOfAsyncSchema } from "../machine/inputs.js";
 import { DataError } from "../machine/plain-data.js";
 import { RaftError, StoppedError, TooLargeError } from "../node/errors.js";
 import { isSlowCheck, OverloadedError } from "../replica/calls/limits.js";
@@ -21,6 +21,9 @@ const DEFINITE = [
   [StoppedError, 503, "shutting down"],
 ] as const;
 
+const MASKED = "the call has failed on the server";
+
+/** Returns the failure for an error, with all details of a handler's error. */
 export function failureOf(error: unknown): Failure {
   const message = isError(error) ? reasonOf(error) : "the handler threw a value that is no Error";
   const handlerFailure = (): Failure => ({ status: 409, error: "handler threw", message, thrown: fieldsOf(error) });
@@ -29,8 +32,10 @@ export function failureOf(error: unknown): Failure {
     return { status: error.status, error: error.error, message, definite: error.definite };
   if (isCallerError(error))
     return { status: 403, error: "no permission", message: "the machine does not accept this caller", definite: true };
-  if (error instanceof InputError)
-    return { status: 400, error: "bad input", message, definite: true, issues: error.issues };
+  if (error instanceof InputError) {
+    const mark = isOfAsyncSchema(error) ? { async: true as const } : {};
+    return { status: 400, error: "bad input", message, definite: true, issues: error.issues, ...mark };
+  }
   if (error instanceof DataError && error.path.startsWith("input"))
     return { status: 400, error: "bad request", message, definite: true };
   if (isSlowCheck(error)) return { status: 503, error: "not applied", message, definite: true, slow: true };
@@ -38,6 +43,14 @@ export function failureOf(error: unknown): Failure {
   if (!error.definite) return { status: 504, error: "outcome unknown", message, definite: false };
   const [, status, name] = DEFINITE.find(([kind]) => error instanceof kind) ?? [undefined, 503, "not applied"];
   return { status, error: name, message, definite: true };
+}
+
+/** Reduces the failure of a handler to the name and the code of its error. The rest may quote stored data. */
+export function mask({ error, status, thrown = {} }: Failure): Failure {
+  const { code, name } = "name" in thrown ? thrown : (Object(thrown["value"]) as Record<string, unknown>);
+  const fields = typeof code === "string" || typeof code === "number" ? { code } : {};
+  const masked = { name: typeof name === "string" ? name : "Error", message: MASKED, ...fields };
+  return { status, error, message: MASKED, thrown: masked };
 }
 
 /** Whether the machine's schema has refused the caller, or the caller is not plain data. */

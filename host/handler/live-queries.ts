@@ -28,6 +28,7 @@ export type Subscribe = (
 ) => Promise<AsyncGenerator<WatchResult, void>>;
 
 export interface Subscriber {
+  readonly name: string;
   readonly subscribe: Subscribe;
   /** The digest of the result that the client has already. */
   readonly digest: Uint8Array | undefined;
@@ -76,7 +77,7 @@ export class LiveQueries {
       stream.heartbeat();
       await context.flush();
       const slow = new Set<number>();
-      const follow = async ({ digest, subscribe }: Subscriber, id: number): Promise<void> => {
+      const follow = async ({ digest, name, subscribe }: Subscriber, id: number): Promise<void> => {
         let known = digest;
         const slowBefore = slow.size;
         const onSlow = (ms: number) => {
@@ -92,8 +93,8 @@ export class LiveQueries {
         } catch (error) {
           // A slow query has used up this one's time. At another member, it would do so again.
           if (error instanceof NotAppliedError && slow.size > slowBefore)
-            return follow({ subscribe, digest: known }, id);
-          await stream.sendFailure(error, id);
+            return follow({ name, subscribe, digest: known }, id);
+          await stream.sendFailure(error, id, name);
         }
       };
       if (!stream.signal.aborted) await Promise.all(queries.map(follow));

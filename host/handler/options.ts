@@ -32,10 +32,17 @@ export interface CallHandlerOptions<Caller = unknown, Context = unknown> {
   readonly calls: true | readonly string[];
   /** The whole path before `/v1`, such as "/api". Without it, calls are served below any path. */
   readonly prefix?: string | undefined;
-  /** Authorizes each call, and identifies its caller. Without it, every request that reaches the handler is allowed. */
-  readonly authorize?: Authorize<Caller, Context> | undefined;
+  /** Authorizes each call, and identifies its caller. For a public API, write `() => true`. */
+  readonly authorize: Authorize<Caller, Context>;
   /** The other origins whose web pages may make calls, such as "https://shop.example.org". With "*" all may, but without cookies. */
   readonly allowedOrigins?: readonly string[] | undefined;
+  /** Sends the message and fields of every error, and not only of those with `expose: true`. For trusted callers only. */
+  readonly exposeErrors?: boolean | undefined;
+}
+
+/** The options that both adapters have. A port may have credentials of its own in place of `authorize`. */
+export interface CallSettings extends Omit<CallHandlerOptions, "authorize" | "prefix"> {
+  readonly authorize?: Authorize | undefined;
 }
 
 /** Lets TypeScript infer the context from the parameter of `authorize`, while the caller's type comes from the machine alone. */
@@ -56,10 +63,12 @@ type CallList<Name> = { readonly calls?: boolean | readonly Name[] | undefined }
  * @param known the names of the machine's commands and queries
  * @throws {TypeError}
  */
-export function checkHandlerOptions(options: CallHandlerOptions, known: readonly string[]): void {
-  const { allowedOrigins = [], authorize, calls } = options;
+export function checkHandlerOptions(options: CallSettings, known: readonly string[]): void {
+  const { allowedOrigins = [], authorize, calls, exposeErrors = false } = options;
   if (calls !== true) checkNames(calls, known);
   expectFunction("authorize", authorize);
+  if (typeof exposeErrors !== "boolean")
+    throw new TypeError(`exposeErrors is ${kindOf(exposeErrors)}: give true or false`);
   if (!Array.isArray(allowedOrigins)) throw new TypeError(`allowedOrigins is ${kindOf(allowedOrigins)}: give a list`);
   for (const origin of allowedOrigins) {
     if (origin === "*" || (URL.canParse(origin) && new URL(origin).origin === origin && !origin.includes("*")))

@@ -40,6 +40,13 @@ export class InputError extends TypeError {
   }
 }
 
+const ofAsyncSchemas = new WeakSet<InputError>();
+
+/** Whether an asynchronous schema has refused the input. It may read the state, so its verdict may change. */
+export function isOfAsyncSchema(error: InputError): boolean {
+  return ofAsyncSchemas.has(error);
+}
+
 /** A schema has failed by itself, as when its database is down. Only the cause has the internal text. */
 export class SchemaError extends Error {
   override readonly name = "SchemaError";
@@ -85,9 +92,11 @@ function validate(
   name: string | undefined,
   onBug: BugListener | undefined,
 ): MaybePromise<unknown> {
-  const unwrap = (result: SchemaResult) => {
-    if (result.issues) throw inputError(name, result.issues);
-    return result.value;
+  const unwrap = (outcome: SchemaResult) => {
+    if (!outcome.issues) return outcome.value;
+    const error = inputError(name, outcome.issues);
+    if (isPromise(result)) ofAsyncSchemas.add(error);
+    throw error;
   };
   const fail = (cause: unknown): never => {
     throw new SchemaError(`the schema of ${subjectOf(name)} has failed`, { cause });

@@ -39,6 +39,8 @@ export interface ServeReplicaOptions<Pem extends PemInput = string> {
   readonly authorize?: Authorize | undefined;
   /** The origins whose web pages may make calls, such as "https://shop.example.org", or "*" for all. */
   readonly allowedOrigins?: readonly string[] | undefined;
+  /** Sends the message and fields of every error, and not only of those with `expose: true`. For trusted callers only. */
+  readonly exposeErrors?: boolean | undefined;
   /** Further names in the Host header, such as that of a proxy: "example.org", "*.example.org", or "*" for all. */
   readonly allowedHosts?: readonly string[] | undefined;
   /** The rate limit per non-loopback client address, in requests per second; 0 for none. Default 10,000. */
@@ -54,6 +56,7 @@ const OPTIONS = Object.keys({
   token: 0,
   authorize: 0,
   allowedOrigins: 0,
+  exposeErrors: 0,
   allowedHosts: 0,
   clientRate: 0,
 } satisfies Record<keyof ServeReplicaOptions, 0>);

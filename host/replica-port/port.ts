@@ -115,12 +115,13 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
 /** Serves the calls, if the port has any, and passes all other requests on. */
 function withCalls(port: Port, next: RequestHandler): RequestHandler {
   const { limiter, metrics, onError, policy, serving, target } = port;
-  const { allowedOrigins, authorize, calls = false } = port.options;
+  const { allowedOrigins, authorize, calls = false, exposeErrors } = port.options;
   if (calls === false) return next;
   const protocol = new CallProtocol(target.calls, {
     calls,
     authorize,
     allowedOrigins,
+    exposeErrors,
     checkRequest(request) {
       policy.expectKnownHost(request);
       // A browser's preflight has no credentials.

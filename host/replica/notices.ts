@@ -57,6 +57,7 @@ export type ReplicaNoticeKind =
   | "loopback-address"
   | "request-failed"
   | "authorize-failed"
+  | "error-masked"
   | "live-queries-refused"
   | "live-queries-behind"
   | "tags-failed"

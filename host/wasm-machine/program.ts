@@ -52,6 +52,11 @@ export class MachineTrapError extends Error {
     const trapped = `the machine trapped${detail === undefined ? "" : ` (${detail})`}, and its state is as before`;
     super(code === CallCode.INPUT_TOO_LONG ? `the input is longer than ${MAX_INPUT_BYTES} bytes` : trapped, options);
   }
+
+  /** Remote callers get the whole error, because its texts are constants of the machine's code. */
+  get expose(): boolean {
+    return true;
+  }
 }
 
 export interface CallOutcome {

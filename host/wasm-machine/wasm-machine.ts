@@ -52,7 +52,9 @@ export type WasmMachine = Machine<
 export function toBytes(input: Data): Uint8Array {
   if (typeof input === "string") return new TextEncoder().encode(input);
   if (isBytes(input)) return input;
-  throw new TypeError(`the input of a .wasm machine is ${kindOf(input)}: give a text or a Uint8Array`);
+  const error = new TypeError(`the input of a .wasm machine is ${kindOf(input)}: give a text or a Uint8Array`);
+  // An enumerable field would change the stored outcome.
+  throw Object.defineProperty(error, "expose", { value: true });
 }
 
 export function fromBytes<Input extends Data>(input: Input, result: Uint8Array): SameKind<Input> {

@@ -1,5 +1,6 @@
 /** All mutants of the hosts. */
 
+import { CALL_MUTANTS } from "./hosts/calls.js";
 import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { INVARIANT_MUTANTS } from "./hosts/invariants.js";
@@ -32,6 +33,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...WASM_MACHINE_MUTANTS,
   ...SQLITE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...CALL_MUTANTS,
   ...COPY_MUTANTS,
   ...LINK_MUTANTS,
   ...SLOWNESS_MUTANTS,

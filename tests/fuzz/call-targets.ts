@@ -37,7 +37,9 @@ export const batches: Target = {
     try {
       await (replica as unknown as RunningReplica).calls.openSession(SESSION, {});
       const init = { method: "POST", headers: { "content-type": CBOR_TYPE }, body: new Uint8Array(input) };
-      const response = await callHandler(replica, { calls: true })(new Request(`http://localhost${Path.BATCH}`, init));
+      const response = await callHandler(replica, { calls: true, authorize: () => true, exposeErrors: true })(
+        new Request(`http://localhost${Path.BATCH}`, init),
+      );
       const reply = decodeData(new Uint8Array(await response.arrayBuffer())) as Reply;
       if ("result" in reply) for (const each of reply.result as Reply[]) checkReply(each);
       else equal(reply.status, 400);

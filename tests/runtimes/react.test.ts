@@ -51,7 +51,7 @@ it("under StrictMode, awaits a late result, shows none of an earlier input, and 
   const { outputFiles } = buildSync({ stdin, bundle: true, jsx: "automatic", write: false });
   const replica = await startReplica(board);
   onTestFinished(() => replica.stop());
-  const handler = callHandler(replica, { calls: true, prefix: "/api" });
+  const handler = callHandler(replica, { calls: true, prefix: "/api", authorize: () => true });
   let isLoggedIn = true;
   let calls = 0;
   const server = createServer((request, response) => {

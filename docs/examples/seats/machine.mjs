@@ -7,6 +7,8 @@ const HOLD_MS = 20_000;
 const MAX_RETRY_MS = 60_000;
 const holdOf = (state, buyer) => [...state.holds.values()].find((hold) => hold.buyer === buyer);
 const tagsOf = ({ buyer, seats }) => [`buyer/${buyer}`, ...seats.map((seat) => `row/${seat[0]}`)];
+// Without `expose`, an error's message would not reach the page.
+const refusal = (code, message) => Object.assign(new Error(message), { code, expose: true });
 
 export const seats = defineMachine({
   name: "seats",
@@ -29,8 +31,8 @@ export const seats = defineMachine({
   commands: {
     hold(state, seats, { caller: buyer, index: id, now }) {
       const taken = seats.find((seat) => state.seats.get(seat) !== "free");
-      if (taken) throw Object.assign(new Error(`Seat ${taken} has just been taken.`), { code: "taken" });
-      if (holdOf(state, buyer)) throw Object.assign(new Error("Pay for your held seats first."), { code: "holding" });
+      if (taken) throw refusal("taken", `Seat ${taken} has just been taken.`);
+      if (holdOf(state, buyer)) throw refusal("holding", "Pay for your held seats first.");
       for (const seat of seats) state.seats.set(seat, "held");
       state.holds.set(id, { id, buyer, seats: [...new Set(seats)], until: now + HOLD_MS });
       return id;

@@ -182,11 +182,11 @@ export class Attempts {
   }
 
   /** With one URL, an upload keeps its extra time only while it slows the probes. Otherwise, it is sent again. */
-  #monitorUpload(member: number, silence: number, onSilence: () => void): () => void {
+  #monitorUpload(member: number, request: AttemptRequest, silence: number, onSilence: () => void): () => void {
     const mayBeBalanced = this.endpoints.urls.length === 1;
     // Some slow links have no queue, and so look idle. Their uploads complete because this limit grows.
     const idle = mayBeBalanced ? Math.max(silence, this.#grownLimit + this.#grace) : Number.POSITIVE_INFINITY;
-    return monitorUpload(this.endpoints, member, { silence, idle }, () => {
+    return monitorUpload(this.endpoints, member, request, { silence, idle }, () => {
       if (mayBeBalanced) this.#mode = "unprobed";
       onSilence();
     });
@@ -277,7 +277,7 @@ export class Attempts {
     const attempt: Attempt = { member, state: "sent", lostAt, reply: nextReply(), abort };
     let cancelTimer = runtime.after(silence + uploadTime, onSilence);
     const cancelYield = this.#yieldAtLast(request, attempt);
-    const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, silence, onSilence) : undefined;
+    const stopProbes = uploadTime > 0 ? this.#monitorUpload(member, request, silence, onSilence) : undefined;
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
     const listener = { onProgress, onRetryAfter, onStart };

@@ -1,49 +1,19 @@
 /**
- * Gets a client's commands applied exactly once. Each has a number in the client's session, and is sent until a member reports its outcome. One
- * batch is awaited at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last
- * batch.
+ * Gives the commands of each login a session of their own, so that one user's trouble does not hold up another. An idle
+ * session passes to the next login, because opening one takes a log entry.
  */
 
-import { yieldTick } from "../../base/runtime.js";
-import { encodeData } from "../../machine/codec.js";
-import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
+import { StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
-import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
-import { SMALL_BODY_BYTES } from "../uploads.js";
-import { Attempts } from "./attempts.js";
-import { type Endpoints, NameSearch } from "./endpoints.js";
-import { errorOf, isTransient, isUnknownName } from "./errors.js";
-import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
-
-/** How far a command's sequence number may be ahead of the oldest without an outcome. The cluster allows no more. */
-const WINDOW = 4096;
-/** The idle ms after which a client replaces its session, long before the cluster may drop it. */
-const MAX_IDLE_MS = 600_000;
-
-interface Pending {
-  readonly sequence: number;
-  readonly name: string;
-  readonly input: Uint8Array;
-  readonly key: string | null;
-  readonly timeout: number;
-  readonly admission: Admission;
-  readonly search: NameSearch;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
-  /** The number of attempts that are in flight, or that ended without a definite response. */
-  openAttempts: number;
-}
+import type { CallLimits } from "../../replica/calls/limits.js";
+import { ClientSession } from "./client-session.js";
+import type { Endpoints } from "./endpoints.js";
+import { currentLogin } from "./login.js";
 
 export class CommandSender {
-  /** The commands without an outcome, in the order of their sequence numbers. */
-  readonly #pending = new Set<Pending>();
-  readonly #attempts: Attempts;
-  /** If the awaited batch is large, its commands without an outcome. The upload ends when all are given up. */
-  #uploading: Set<Pending> | undefined;
-  #session = 0;
-  #sequence = 0;
-  #idleSince = 0;
-  #isSending = false;
+  /** The sessions with pending commands, by the id of their login. */
+  readonly #busy = new Map<unknown, ClientSession>();
+  readonly #idle: ClientSession[] = [];
 
   /**
    * @param timeout the default time limit of calls, in ms
@@ -55,159 +25,31 @@ export class CommandSender {
     private readonly timeout: number,
     private readonly signal: AbortSignal,
   ) {
-    this.#attempts = new Attempts(endpoints);
     signal.addEventListener("abort", () => {
-      for (const pending of this.#pending) this.#giveUp(pending, new StoppedError("the client is closed"));
+      for (const session of this.#busy.values()) session.close();
     });
   }
 
   submit(name: string, input: Uint8Array, options: CommandOptions | undefined): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const admission = this.limits.admit(options, input.length, (reason, cause) =>
-        this.#giveUp(
-          pending,
-          new NotAppliedError(`${reason} without an outcome of "${name}" (${this.#attempts.obstacle})`, cause),
-        ),
-      );
-      const key = options?.key ?? null;
-      const timeout = options?.timeout ?? this.timeout;
-      const pending: Pending = {
-        sequence: ++this.#sequence,
-        name,
-        input,
-        key,
-        timeout,
-        admission,
-        search: new NameSearch(this.endpoints, timeout),
-        resolve,
-        reject,
-        openAttempts: 0,
-      };
-      this.#pending.add(pending);
-      if (!this.#isSending) void this.#sendAll();
+    const login = currentLogin(this.endpoints);
+    const command = { name, input, login, key: options?.key ?? null, timeout: options?.timeout ?? this.timeout };
+    if (login === undefined) return this.#sessionOf(undefined).submit(command, options);
+    const effect = `command "${name}" did not run: the option headers has not finished`;
+    return this.limits.wait(login.identify(), options, input.length, effect).then(([, timeout]) => {
+      if (this.signal.aborted) throw new StoppedError("the client is closed");
+      return this.#sessionOf(login.id).submit(command, { signal: options?.signal, timeout });
     });
   }
 
-  async #sendAll(): Promise<void> {
-    const { runtime } = this.endpoints;
-    this.#isSending = true;
-    if (runtime.timeOfDay() - this.#idleSince > MAX_IDLE_MS) this.#session = 0;
-    for (;;) {
-      // The calls of one tick share a batch.
-      await yieldTick(runtime);
-      if (this.#pending.size === 0) break;
-      const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
-      if (failure !== undefined) await this.#attempts.failed(failure, this.signal);
-    }
-    this.#attempts.abort();
-    this.#idleSince = runtime.timeOfDay();
-    this.#isSending = false;
-  }
-
-  /** Opens a session. Returns the failure if another attempt is needed. */
-  async #openSession(): Promise<Failure | undefined> {
-    const { signal } = this;
-    const timeout = [...this.#pending].reduce((longest, each) => Math.max(longest, each.timeout), 0);
-    const onReply = (reply: Reply) => {
-      if ("result" in reply) this.#session = reply.result as number;
-      else if (isTransient(reply)) return;
-      else for (const pending of this.#pending) this.#giveUp(pending, errorOf({ ...reply, definite: true }) as Error);
-      this.#attempts.abort();
+  #sessionOf(id: unknown): ClientSession {
+    const known = this.#busy.get(id);
+    if (known !== undefined) return known;
+    const session = this.#idle.pop() ?? new ClientSession(this.endpoints, this.limits);
+    this.#busy.set(id, session);
+    session.onIdle = () => {
+      this.#busy.delete(id);
+      this.#idle.push(session);
     };
-    const reply = await this.#attempts.send({ path: Path.SESSIONS, body: new Uint8Array(0), signal, timeout, onReply });
-    return this.#session === 0 && "error" in reply && isTransient(reply) ? reply : undefined;
-  }
-
-  /** Sends the next batch of commands. Returns the failure if another attempt is needed. */
-  async #sendBatch(): Promise<Failure | undefined> {
-    const sent = this.#nextBatch();
-    const batch: Batch = {
-      session: this.#session,
-      lowest: sent[0]?.sequence ?? 0,
-      commands: sent.map(({ input, key, name, sequence }) => [sequence, name, input, key]),
-    };
-    for (const pending of sent) pending.openAttempts++;
-    const body = encodeData(batch);
-    let received: { readonly failure: Failure | undefined } | undefined;
-    if (body.length > SMALL_BODY_BYTES) this.#uploading = new Set(sent);
-    const reply = await this.#attempts.send({
-      path: Path.BATCH,
-      body,
-      signal: this.signal,
-      timeout: Math.max(...sent.map(({ timeout }) => timeout)),
-      onReply: (each) => {
-        received = { failure: this.#receiveAll(sent, each) };
-      },
-    });
-    this.#uploading = undefined;
-    return received === undefined ? (reply as Failure) : received.failure;
-  }
-
-  /** Takes the reply to a batch, which may be overdue. Returns the failure if another attempt is needed. */
-  #receiveAll(sent: readonly Pending[], reply: Reply): Failure | undefined {
-    const before = this.#pending.size;
-    const replies = "result" in reply ? (reply.result as Reply[]) : sent.map(() => reply);
-    const failures = sent.flatMap((pending, at) => this.#receive(pending, replies[at] as Reply) ?? []);
-    if (failures.length < sent.length) this.#attempts.succeeded();
-    if (this.#pending.size < before) this.#attempts.abort();
-    if (failures.some(({ error }) => error === "session expired")) this.#dropSession();
-    return failures.find(isUnknownName) ?? failures[0];
-  }
-
-  #nextBatch(): Pending[] {
-    const batch: Pending[] = [];
-    let bytes = 0;
-    for (const pending of this.#pending) {
-      const [first] = batch;
-      bytes += pending.input.length;
-      if (first !== undefined && (bytes > MAX_BATCH_BYTES || pending.sequence >= first.sequence + WINDOW)) break;
-      if (batch.push(pending) === MAX_BATCH_COMMANDS) break;
-    }
-    return batch;
-  }
-
-  #receive(pending: Pending, reply: Reply): Failure | undefined {
-    if ("result" in reply) this.#remove(pending)?.resolve(reply.result);
-    else if (reply.thrown !== undefined) this.#remove(pending)?.reject(errorOf(reply));
-    else {
-      if (reply.definite === true && !this.#mayHideEffect(reply)) pending.openAttempts--;
-      if (pending.search.continuesAfter(reply) || isTransient(reply) || reply.error === "session expired") return reply;
-      // The member advises a new key, with which the command could take effect twice.
-      const mayBeOwnKey = reply.error === "key reused" && pending.openAttempts > 0;
-      const message = mayBeOwnKey ? "its key is in use, perhaps by an earlier attempt of this call" : reply.message;
-      this.#giveUp(pending, errorOf({ ...reply, message }) as Error);
-    }
-    return undefined;
-  }
-
-  /** Whether a refusal may be that of a browser's own second request, although its first one was accepted. */
-  #mayHideEffect(failure: Failure): boolean {
-    return this.endpoints.mayResend && isTransient(failure) && failure.error !== "unreachable";
-  }
-
-  /** Forgets the session, and fails each command without a key that may have been applied: it could apply twice. */
-  #dropSession(): void {
-    this.#session = 0;
-    this.#attempts.abort();
-    for (const pending of this.#pending) {
-      if (pending.openAttempts > 0 && pending.key === null)
-        this.#giveUp(pending, new Error("the cluster has dropped the client's session"));
-    }
-  }
-
-  /** Rejects a pending command: with `cause` itself if the command certainly had no effect. */
-  #giveUp(pending: Pending, cause: Error): void {
-    const message = `command "${pending.name}" may or may not take effect: ${cause.message}`;
-    this.#remove(pending)?.reject(
-      pending.openAttempts === 0 ? cause : new OutcomeUnknownError(message, { cause: cause.cause }),
-    );
-  }
-
-  /** Removes a command from the pending ones, and returns it; undefined if the call has ended before. */
-  #remove(pending: Pending): Pending | undefined {
-    if (!this.#pending.delete(pending)) return undefined;
-    this.limits.release(pending.admission);
-    if (this.#uploading?.delete(pending) === true && this.#uploading.size === 0) this.#attempts.abort();
-    return pending;
+    return session;
   }
 }

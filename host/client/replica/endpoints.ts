@@ -54,12 +54,16 @@ export interface FetchResponse {
   } | null;
 }
 
+export type RequestHeaders = Readonly<Record<string, string>>;
+
 /** The HTTP request of one attempt. */
 export interface EndpointRequest {
   readonly method?: string;
   readonly path: string;
   readonly body: Uint8Array;
   readonly accept?: string;
+  /** Gets the application's headers. */
+  readonly headers: () => Promise<RequestHeaders>;
   /** Reads a response that is a stream of events. */
   readonly onEvents?: (chunks: AsyncIterable<Uint8Array>) => Promise<Reply>;
 }
@@ -77,8 +81,10 @@ export interface Endpoints {
   readonly fetch: Fetch;
   /** Whether `fetch` is the application's own, whose pool may have a single connection. */
   readonly hasOwnFetch: boolean;
-  /** The application's headers for one request. */
-  readonly headers: () => Promise<Readonly<Record<string, string>>>;
+  /** The application's headers, for the present async context. */
+  readonly headers: () => Promise<RequestHeaders>;
+  /** Whether the headers may differ between the client's callers. */
+  readonly hasManyLogins: boolean;
   readonly attemptTimeout: number;
   readonly runtime: MemberRuntime;
   /** The browser's `document`. Set only if live queries pause while the page is hidden. */
@@ -161,12 +167,12 @@ export function globalFetch(): Fetch {
 export async function sendRequest(
   endpoints: Endpoints,
   member: number,
-  { accept = CBOR_TYPE, body, method = "POST", onEvents, path }: EndpointRequest,
+  { accept = CBOR_TYPE, body, headers, method = "POST", onEvents, path }: EndpointRequest,
   limit: number,
   connection: AbortController,
   listener?: RequestListener,
 ): Promise<Reply> {
-  const { fetch, headers, runtime, urls } = endpoints;
+  const { fetch, runtime, urls } = endpoints;
   const begun = runtime.now();
   let isSent = false;
   try {

@@ -8,10 +8,11 @@ import type { Failure } from "./protocol.js";
 /** The `error` of a response from something between the client and the members, such as a proxy. */
 export const NOT_FROM_REPLICA = "unexpected";
 
-/** A member has refused the request, such as for its token, its size, or an unknown name. It had no effect. */
+/** A member has refused the request, such as for its token, its size, or an unknown name. */
 export class RequestError extends RaftError {
   override readonly name = "RequestError";
-  readonly definite = true;
+  /** False only for a command in a browser, which may have sent it twice by itself. */
+  readonly definite: boolean = true;
   constructor(
     message: string,
     /** The HTTP status. */
@@ -29,6 +30,11 @@ export function isTransient({ error, status }: Failure): boolean {
 /** Whether a failure says that the member serves no command or query of the requested name. */
 export function isUnknownName({ error, status }: Failure): boolean {
   return status === 404 && error !== NOT_FROM_REPLICA;
+}
+
+/** Whether a command's refusal does not depend on the state or the login, which the command itself may change. */
+export function isConstant({ async, error }: Failure): boolean {
+  return async !== true && ["bad request", "bad input", "too large", "too many keys", "upgrade needed"].includes(error);
 }
 
 export function errorOf({ definite, error, issues, message, status, thrown }: Failure): unknown {

@@ -1,7 +1,7 @@
 /**
  * Carries a client's live queries in one stream, because a browser opens only six connections to a server. When the list changes, the stream's
  * request is replaced by one with the new list, and with the digests of the results that need not be sent again.
- * A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
+ * Behind a proxy that refuses this route, each live query continues in a stream of its own.
  *
  * On a slow link, old results pile up in sockets and proxies, where the member cannot skip them. So each event has the
  * member's time, and the client replaces a request that lags. Results that are old all the same count as disconnected.
@@ -13,7 +13,8 @@ import { RecentDelays } from "../../replica/calls/live/recent-delays.js";
 import { eventsOf } from "../event-stream.js";
 import { type AttemptRequest, Attempts } from "./attempts.js";
 import { busyTimeoutOf, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type NameSearch } from "./endpoints.js";
-import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.js";
+import { errorOf, isTransient, NOT_FROM_REPLICA } from "./errors.js";
+import { type Login, sharedHeaders } from "./login.js";
 import { LoginMonitor } from "./login-monitor.js";
 import {
   FAILURE_EVENT,
@@ -45,6 +46,7 @@ const FRESH_MS = 10_000;
 export interface LiveQuery {
   readonly name: string;
   readonly input: Uint8Array;
+  readonly login: Login | undefined;
   readonly consistency: StreamQuery[2];
   readonly timeout: number;
   readonly search: NameSearch;
@@ -84,17 +86,19 @@ interface StreamRequest {
 }
 
 export class LiveStreams {
-  /** The streams that live queries share. There are several only if the queries exceed the limits of one request. */
+  /** The streams that live queries share. Each login has its own, and more if it exceeds the limits of one request. */
   readonly #shared = new Set<LiveStream>();
 
   constructor(private readonly endpoints: Endpoints) {}
 
   add(query: LiveQuery): void {
-    const stream =
-      [...this.#shared].find((each) => each.hasRoomFor(query)) ??
-      new LiveStream(this.endpoints, "shared", () => this.#shared.delete(stream));
+    const stream = [...this.#shared].find((each) => each.accepts(query)) ?? new LiveStream(this.endpoints, this);
     this.#shared.add(stream);
     stream.add(query);
+  }
+
+  onEmpty(stream: LiveStream): void {
+    this.#shared.delete(stream);
   }
 }
 
@@ -117,10 +121,10 @@ export class LiveStream {
   /** Ends the stream's pause for a hidden page. */
   #resume: (() => void) | undefined;
 
+  /** @param pool has the shared streams. Without it, this is the stream of a single query */
   constructor(
     private readonly endpoints: Endpoints,
-    private readonly route: "shared" | "single",
-    private readonly onEmpty?: () => void,
+    private readonly pool?: LiveStreams,
   ) {
     this.attempts = new Attempts(endpoints);
     this.#login = new LoginMonitor(endpoints);
@@ -128,8 +132,14 @@ export class LiveStream {
     void this.#run();
   }
 
-  hasRoomFor({ input }: LiveQuery): boolean {
-    return this.#queries.size < MAX_STREAM_QUERIES && this.#bytes + input.length <= MAX_BATCH_BYTES;
+  accepts(query: LiveQuery): boolean {
+    const hasRoom = this.#queries.size < MAX_STREAM_QUERIES && this.#bytes + query.input.length <= MAX_BATCH_BYTES;
+    return hasRoom && this.#hasLoginOf(query);
+  }
+
+  #hasLoginOf({ login }: LiveQuery): boolean {
+    const [first] = this.#queries;
+    return login?.id === first?.login?.id;
   }
 
   add(query: LiveQuery): void {
@@ -151,7 +161,7 @@ export class LiveStream {
     this.#queries.delete(query);
     this.#bytes -= query.input.length;
     if (this.#queries.size > 0) return;
-    this.onEmpty?.();
+    this.pool?.onEmpty(this);
     this.#emptied.abort();
     this.#request?.replaced.abort();
     this.attempts.abort();
@@ -199,6 +209,10 @@ export class LiveStream {
 
   /** Sends the stream's request. Resolves when it has ended, and the next one may begin. */
   async #send(signal: AbortSignal): Promise<void> {
+    for (const query of [...this.#queries].filter((each) => !this.#hasLoginOf(each))) {
+      this.#remove(query);
+      this.pool?.add(query);
+    }
     const queries = [...this.#queries];
     const busyTimeout = Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout)));
     const hasNewQuery = queries.some(({ latest }) => latest === undefined);
@@ -243,10 +257,11 @@ export class LiveStream {
   #attemptRequestOf(request: StreamRequest): AttemptRequest {
     const queries = request.queries.map(streamQueryOf);
     const [[name, input, consistency]] = queries as [StreamQuery];
-    const isShared = this.route === "shared";
+    const isShared = this.pool !== undefined;
     return {
       path: isShared ? WATCH_MANY_PATH : queryPathOf(Path.WATCH, name, consistency),
       body: isShared ? encodeData({ queries }) : input,
+      headers: () => sharedHeaders(this.endpoints, request.queries),
       signal: request.replaced.signal,
       timeout: Math.max(...request.queries.map(({ timeout }) => timeout)),
       maxSilence: () => (request.unanswered.size > 0 ? request.firstSilence : this.#maxSilenceOf(request)),
@@ -269,7 +284,7 @@ export class LiveStream {
         request.silences.record(Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), request.busyTimeout));
         continue;
       }
-      // A member of 1.1.0 sends no times, and nor does the stream of a single query.
+      // The stream of a single query has no times.
       const delay = request.lastEventAt - Number(comment);
       if (delay < offset) offset = delay;
       const lag = Number.isNaN(delay) ? 0 : delay - offset;
@@ -337,10 +352,9 @@ export class LiveStream {
 
   #onRequestFailure(query: LiveQuery, failure: Failure): void {
     // A proxy may let only the paths of single queries pass.
-    const lacksRoute = isUnknownName(failure) || (failure.error === NOT_FROM_REPLICA && !isRetried(query, failure));
-    if (this.route === "shared" && lacksRoute) {
+    if (this.pool !== undefined && failure.error === NOT_FROM_REPLICA && !isRetried(query, failure)) {
       this.#remove(query);
-      new LiveStream(this.endpoints, "single").add(query);
+      new LiveStream(this.endpoints).add(query);
     } else if (failure === ENDED) query.report(false);
     else this.#onFailure(query, failure);
   }

@@ -13,7 +13,7 @@ export const Path = {
   BATCH: "/v1/commands",
   SESSIONS: "/v1/sessions",
 } as const;
-/** The path of one stream for several live queries. A member of 0.3.0 takes it for an unknown name. */
+/** The path of one stream for several live queries. */
 export const WATCH_MANY_PATH = "/v1/watch/@many";
 
 export const MAX_BATCH_COMMANDS = 256;
@@ -35,7 +35,7 @@ export const UNCHANGED_EVENT = "unchanged";
 
 /**
  * A live query in the request for a shared stream, with its input in CBOR. The query's position in the request is the
- * id of its events. The digest names the client's latest result; a member of 0.4.0 ignores it.
+ * id of its events. The digest names the client's latest result.
  */
 export type StreamQuery = readonly [
   name: string,
@@ -63,8 +63,10 @@ export interface Failure {
   readonly definite?: boolean;
   /** Set if an asynchronous schema or `authorize` was still running at the time limit. */
   readonly slow?: true;
+  /** Set if an asynchronous schema has refused the input. */
+  readonly async?: true;
   readonly issues?: readonly InputIssue[];
-  /** The handler's error: the name, message and plain fields of an Error, or any other value as `value`. */
+  /** The handler's error: its name and code. If it is exposed, also its plain fields, or any other value as `value`. */
   readonly thrown?: Readonly<Record<string, unknown>>;
 }
 

@@ -9,6 +9,7 @@ import { Attempts } from "./attempts.js";
 import { busyTimeoutOf, type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient } from "./errors.js";
 import { decodeEvent, type LiveQuery, type LiveStream, LiveStreams, queryPathOf } from "./live-streams.js";
+import { currentLogin, type Login } from "./login.js";
 import { CBOR_SEQUENCE_TYPE, CBOR_TYPE, Path, type Reply } from "./protocol.js";
 
 /** The options of one live query of a client. */
@@ -49,6 +50,7 @@ export class QuerySender {
     const request = {
       path: queryPathOf(Path.QUERY, name, options?.consistency),
       body,
+      headers: endpoints.headers,
       signal,
       timeout,
       accept: `${CBOR_SEQUENCE_TYPE}, ${CBOR_TYPE}`,
@@ -70,14 +72,22 @@ export class QuerySender {
   }
 
   watch(name: string, input: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
-    return interruptible(({ signal }) => this.#watch(name, input, options, signal));
+    // The generator's body runs only at the first `next()`, perhaps in another context.
+    const login = currentLogin(this.endpoints);
+    return interruptible(({ signal }) => this.#watch(name, input, login, options, signal));
   }
 
-  async *#watch(name: string, input: Uint8Array, options: WatchOptions | undefined, left: AbortSignal) {
+  async *#watch(
+    name: string,
+    input: Uint8Array,
+    login: Login | undefined,
+    options: WatchOptions | undefined,
+    left: AbortSignal,
+  ) {
     const hasEnded = () => this.signal.aborted || left.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
     const timeout = options?.timeout ?? this.timeout;
-    const watcher = new Watcher(name, input, timeout, options, new NameSearch(this.endpoints, timeout));
+    const watcher = new Watcher(name, input, login, timeout, options, new NameSearch(this.endpoints, timeout));
     const expire = (error: Error) => watcher.onError(error);
     const obstacle = () => watcher.stream?.attempts.obstacle ?? "";
     watcher.release = this.#admit(name, input, { timeout: options?.timeout }, expire, obstacle);
@@ -85,8 +95,9 @@ export class QuerySender {
     this.#running.add(end);
     options?.signal?.addEventListener("abort", end);
     left.addEventListener("abort", end);
-    this.#streams.add(watcher);
     try {
+      if (login !== undefined) await Promise.race([login.identify(), watcher.change()]);
+      if (!hasEnded() && watcher.failure === undefined) this.#streams.add(watcher);
       for (let yielded: string | undefined; !hasEnded(); ) {
         if (watcher.latest !== undefined && watcher.latest !== yielded) {
           yielded = watcher.latest;
@@ -130,6 +141,7 @@ class Watcher implements LiveQuery {
   constructor(
     readonly name: string,
     readonly input: Uint8Array,
+    readonly login: Login | undefined,
     readonly timeout: number,
     private readonly options: WatchOptions | undefined,
     readonly search: NameSearch,

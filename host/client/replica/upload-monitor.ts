@@ -8,7 +8,7 @@
  */
 
 import { sleep } from "../../base/runtime.js";
-import { type Endpoints, sendRequest } from "./endpoints.js";
+import { type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
 import { Path } from "./protocol.js";
 
 const PROBE = { method: "OPTIONS", path: Path.SESSIONS, body: new Uint8Array(0) };
@@ -26,7 +26,13 @@ export interface UploadLimits {
  * Probes a member, and calls `onSilence` once it exceeds a limit.
  * @returns a function that stops the probes
  */
-export function monitorUpload(endpoints: Endpoints, member: number, limits: UploadLimits, onSilence: () => void) {
+export function monitorUpload(
+  endpoints: Endpoints,
+  member: number,
+  { headers }: EndpointRequest,
+  limits: UploadLimits,
+  onSilence: () => void,
+) {
   const { quickestMs = 0, runtime, urls } = endpoints;
   const stopped = new AbortController();
   const pause = () => sleep(runtime, Math.ceil(limits.silence / 3), stopped.signal);
@@ -39,7 +45,7 @@ export function monitorUpload(endpoints: Endpoints, member: number, limits: Uplo
     const sent = { connection: new AbortController(), state: "open" as "open" | "answered" | "failed", isQuick: false };
     const begun = runtime.now();
     const events = { onProgress: () => (sent.state = "answered"), onRetryAfter() {}, onStart() {} };
-    void sendRequest(endpoints, to % urls.length, PROBE, 0, sent.connection, events).then(() => {
+    void sendRequest(endpoints, to % urls.length, { ...PROBE, headers }, 0, sent.connection, events).then(() => {
       if (sent.state === "open") sent.state = "failed";
       sent.isQuick = runtime.now() - begun < quickestMs + QUEUE_MS;
     });

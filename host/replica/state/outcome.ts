@@ -1,5 +1,6 @@
 /**
- * The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`.
+ * The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]`, `[THREW_ERROR, fields]`
+ * or `[THREW_EXPOSED, fields]`.
  *
  * A handler may throw any value, with fields from its caller, and with getters and conversions that throw in turn. Each has an outcome: an
  * exception here would stop all members, at every start.
@@ -9,15 +10,29 @@ import { isError, isInstance } from "../../base/realms.js";
 import { SlabAllocator } from "../../base/slab.js";
 import { mainGlobals } from "../../base/system.js";
 import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
+import { InputError } from "../../machine/inputs.js";
+import { DataError } from "../../machine/plain-data.js";
 import { isDriverError } from "../../machine/store-errors.js";
-import { OutcomeUnknownError } from "../../node/errors.js";
-import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js";
+import { OutcomeUnknownError, RaftError } from "../../node/errors.js";
+import {
+  CommandSkippedError,
+  KeyLimitError,
+  KeyReusedError,
+  QuerySkippedError,
+  SessionExpiredError,
+} from "../errors.js";
 
 const RETURNED = 0;
 const THREW = 1;
 const THREW_ERROR = 2;
 /** The outcome `[REJECTED, class, message]`: the command did not run, because of its key or its client's session. */
 const REJECTED = 3;
+/**
+ * An error that {@link isExposed}. The mark is a status and no field, because all members must compute the same size
+ * and checksum for an outcome, also those that do not know the mark.
+ */
+const THREW_EXPOSED = 4;
+const OWN_CLASSES = [RaftError, InputError, DataError, CommandSkippedError, QuerySkippedError];
 const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
 type Rejection = keyof typeof REJECTIONS;
 const ENGINE_CLASSES = ["TypeError", "RangeError", "SyntaxError", "ReferenceError"] as const;
@@ -57,16 +72,25 @@ export function encodeError(error: unknown): Uint8Array {
     const fields = Object.keys(error).flatMap((name) => attempt(() => dataField(name, Reflect.get(error, name))) ?? []);
     const name = attempt(() => String(error.name)) ?? "Error";
     const message = attempt(() => String(error.message)) ?? "";
-    return encodeData([THREW_ERROR, { ...Object.fromEntries(fields), name, message }]);
+    return encodeData([
+      isExposed(error) ? THREW_EXPOSED : THREW_ERROR,
+      { ...Object.fromEntries(fields), name, message },
+    ]);
   } catch {
     return encodeData([THREW, NOT_DATA]);
   }
 }
 
+/** Whether a thrown value's message and fields are meant for remote callers. Its class may define `expose`. */
+export function isExposed(error: unknown): boolean {
+  const isOwn = () => OWN_CLASSES.some((kind) => error instanceof kind);
+  return attempt(() => Object(error).expose === true || isOwn()) === true;
+}
+
 /**
  * Whether an error is the program's or Node's, and has this class. So a command has the same outcome in a test runner
- * as outside it. An error from a `node:vm` context of the command's own does not count: existing logs, and members of
- * other releases, have it as a value that is not plain data.
+ * as outside it. An error from a `node:vm` context of the command's own does not count: existing logs have it as
+ * a value that is not plain data.
  */
 function hasClass(error: unknown, name: "Error" | (typeof ENGINE_CLASSES)[number]): error is Error {
   const kind = globalThis[name];
@@ -106,7 +130,10 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   if (status === THREW) return { error: value };
   // Assigning this field would change the error's class.
   const fields = Object.entries(value as object).filter(([name]) => name !== "__proto__");
-  return { error: Object.assign(new Error(), Object.fromEntries(fields)) };
+  const error = Object.assign(new Error(), Object.fromEntries(fields));
+  // A new property is not enumerable, so it stays out of the checksum.
+  if (status === THREW_EXPOSED) Object.defineProperty(error, "expose", { value: true, writable: true });
+  return { error };
 }
 
 /** Prepares a thrown value for a local caller. An Error keeps its class and stack, but none of the state's objects. */

@@ -322,7 +322,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-client-forgets-lost-attempts",
     rule: "A client reports a definite failure only if no attempt can take effect.",
-    file: "host/client/replica/command-sender.ts",
+    file: "host/client/replica/client-session.ts",
     text: "reply.definite === true",
     instead: "true",
     replicas: true,

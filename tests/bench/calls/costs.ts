@@ -122,7 +122,7 @@ async function smallQueryCosts(replica: TableReplica, url: string, rounds: numbe
         .then((result) => response.setHeader("content-type", "application/json").end(JSON.stringify({ result })));
     });
   };
-  const listeners = [bare, callHandler(replica, { calls: true }).node];
+  const listeners = [bare, callHandler(replica, { calls: true, authorize: () => true }).node];
   const servers = listeners.map((listener) => createServer(listener).listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));
   const [bareUrl, handlerUrl] = servers.map((server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`);

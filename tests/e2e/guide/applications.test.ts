@@ -65,7 +65,7 @@ test("applications.md: clients spread over the members, and follow a query with 
     import { connect } from "metalraft/client";
     import { callHandler, defineMachine, startReplica } from "metalraft/replica";
     const replica = await startReplica(chat);
-    const handler = callHandler(replica, { calls: true });
+    const handler = callHandler(replica, { calls: true, authorize: () => true });
     const urls = ["http://a.example", "http://b.example", "http://c.example"], asked = new Set();
     globalThis.fetch = (url, init) => asked.add(new URL(url).origin) && handler(new Request(url, init));
     async function visit(client, room) {

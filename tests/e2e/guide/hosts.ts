@@ -29,7 +29,7 @@ const SERVER = `
   import { bank } from "./machine.mjs";
   ${readFileSync(join(ROOT, "docs/examples/starter/src/settings.ts"), "utf8")}
   const replica = await startReplica(bank, settings.replica);
-  createServer(callHandler(replica, { prefix: "/api", calls: true }).node).listen(settings.http);
+  createServer(callHandler(replica, { prefix: "/api", calls: true, authorize: () => true }).node).listen(settings.http);
   await serveReplica(replica, { ...settings.admin, calls: "correctEmail" in bank.commands && ["correctEmail"] });
   process.on("SIGTERM", () => replica.stop().then(() => process.exit()));`;
 

@@ -25,7 +25,7 @@ const diary = defineMachine({
 export const start = () => startReplica(diary, { data: "data/1", timeout: 120_000 });
 
 async function askAsClient(replica) {
-  const server = createServer(callHandler(replica, { calls: ["days", "refuse"], authorize: () => true }).node);
+  const server = createServer(callHandler(replica, { calls: ["days", "refuse"], authorize: () => true, exposeErrors: true }).node);
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   const url = "http://127.0.0.1:" + server.address().port;
   globalThis.happyDOM?.setURL(url);

@@ -23,7 +23,7 @@ test.each(PAIRS)("%s, and its live queries resume at the other one's port", asyn
       initial: () => ({ count }),
       commands: {
         add(state, amount: number) {
-          if (amount < 0) throw Object.assign(new Error("negative"), { code: "sign" });
+          if (amount < 0) throw Object.assign(new Error("negative"), { code: "sign", expose: true });
           state.count += amount;
           return state.count;
         },

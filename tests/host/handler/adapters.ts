@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { eventsOf } from "../../../host/client/event-stream.js";
 import { CBOR_TYPE, type Reply } from "../../../host/client/replica/protocol.js";
+import type { CallSettings } from "../../../host/handler/options.js";
 import { replicaTarget } from "../../../host/handler/replica-target.js";
 import {
   type CallHandlerOptions,
@@ -70,13 +71,13 @@ export async function serve(
   return { replica, running, budget: replicaTarget(running).budget, noticesOf, request, post };
 }
 
-async function mount(adapter: Adapter, replica: Replica<typeof notes>, options: CallHandlerOptions): Promise<Send> {
+export async function mount(adapter: Adapter, replica: Replica, options: CallSettings): Promise<Send> {
   if (adapter === "serveReplica") {
     const served = await serveReplica(replica, { listen: "127.0.0.1:0", ...options });
     onTestFinished(() => served.stop());
     return (path, init) => fetch(served.url + path, init);
   }
-  const handler = callHandler(replica, options as CallHandlerOptions<never>);
+  const handler = callHandler(replica, { authorize: () => true, ...options } as CallHandlerOptions<never>);
   if (adapter === "callHandler") return (path, init) => handler(new Request(`http://app.example/api/v1${path}`, init));
   const server = createServer(handler.node).listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -10,6 +10,7 @@ import { ADAPTERS, eventsIn, replyOf, type Served, serve, streamOf } from "./ada
 type Headers = Record<string, string>;
 
 const SECRET = "users.internal:5432 is down";
+const OPEN = { calls: true, authorize: () => true } as const;
 const PARTNER = "https://partner.example";
 const ADA = { cookie: "ada" };
 
@@ -155,7 +156,7 @@ describe("callHandler", () => {
     ["/api/v1/", "/api/v1"],
     ["/", ""],
   ])("serves only the paths directly below the prefix %s", async (prefix, path) => {
-    const handler = callHandler((await serve("callHandler")).replica, { calls: true, prefix });
+    const handler = callHandler((await serve("callHandler")).replica, { calls: true, prefix, authorize: () => true });
     for (const start of [path, `${path}/x`, `${path}/`, `/x${path}`, "/apis", "/API"]) {
       const { status } = await handler(new Request(`http://app.example${start}/v1/queries/user`, { method: "POST" }));
       expect(status, start).toBe(start === path ? 200 : 404);
@@ -199,18 +200,20 @@ describe("callHandler", () => {
     const { replica } = await serve("callHandler");
     const otherClass = Object.create(null, Object.getOwnPropertyDescriptors(Object.getPrototypeOf(replica)));
     const foreign = Object.assign(Object.create(otherClass), replica);
-    expect(() => callHandler(foreign, { calls: true })).toThrow("comes from another copy of metalraft");
+    expect(() => callHandler(foreign, OPEN)).toThrow("comes from another copy of metalraft");
     await expect(serveReplica(foreign, { listen: "127.0.0.1:0" })).rejects.toThrow("another copy");
-    expect(() => callHandler({ ...replica }, { calls: true })).toThrow("await startReplica()");
+    expect(() => callHandler({ ...replica }, OPEN)).toThrow("await startReplica()");
   });
 
   it("names a mistake in its arguments", async () => {
     const { replica } = await serve("callHandler");
     expect(() => callHandler(replica, {} as never)).toThrow("calls is undefined: give true, or a list of names");
+    expect(() => callHandler(replica, { calls: true } as never)).toThrow("authorize: () => true for a public API");
+    expect(() => callHandler(replica, { ...OPEN, exposeErrors: "no" as never })).toThrow("give true or false");
     expect(() => callHandler(replica, { calls: true, token: "a" } as never)).toThrow("token");
-    expect(() => callHandler(Promise.resolve(replica) as never, { calls: true })).toThrow("await startReplica()");
+    expect(() => callHandler(Promise.resolve(replica) as never, OPEN)).toThrow("await startReplica()");
     for (const prefix of ["api", "/api/*", "/:tenant", "https://app.example/api", null as never])
-      expect(() => callHandler(replica, { calls: true, prefix })).toThrow('such as "/api"');
+      expect(() => callHandler(replica, { ...OPEN, prefix })).toThrow('such as "/api"');
     // @ts-expect-error: the machine's schema gives the caller its type
     callHandler(replica, { calls: true, authorize: () => ({ user: 5 }) });
     const handler = callHandler(replica, { calls: true, authorize: async () => ({ user: "ada" }) });

@@ -14,7 +14,7 @@ const book = defineMachine({
 it("a client that adds and removes live queries gets only the results that it lacks", async () => {
   const cluster = new VirtualCluster(1);
   const replica = await cluster.start(book, 1);
-  const handler = callHandler(replica, { calls: true });
+  const handler = callHandler(replica, { calls: true, authorize: () => true });
   let received = 0;
   let beforeRequest = async () => {};
   const fetch: Fetch = async (url, init) => {

@@ -96,11 +96,13 @@ it("misspelt names in calls do not compile", () => {
     serveReplica(bank, { listen, calls }),
     serveReplica(generic, { listen, calls: ["deposit"] }),
     serveReplica(any, { listen, calls: ["whatever"] }),
+    callHandler(bank, { calls, authorize: () => true }),
+    // @ts-expect-error: authorize is required
     callHandler(bank, { calls }),
     // @ts-expect-error: there is no such call
     serveReplica(bank, { listen, calls: ["deposit", "noet"] }),
     // @ts-expect-error: there is no such call
-    callHandler(bank, { calls: ["noet"] }),
+    callHandler(bank, { calls: ["noet"], authorize: () => true }),
   ];
   expectTypeOf(serve).toBeFunction();
 });

@@ -26,7 +26,7 @@ describe("calls over HTTP", () => {
     const briefly = { "metalraft-timeout": "20" };
     expect(await one.post("commands/add", "1", briefly)).toMatchObject({ status: 503, definite: true });
     const two = await member(2);
-    const thrown = { name: "RangeError", message: "not today", code: "NO" };
+    const thrown = { name: "RangeError", message: "not today", code: "NO", expose: true };
     for (const { post } of [one, two])
       expect(await post("commands/refuse", "", { "metalraft-timeout": "60000" })).toEqual({
         status: 409,

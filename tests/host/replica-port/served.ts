@@ -18,12 +18,12 @@ export const counter = defineMachine({
       throw name === "InputError" ? new InputError("own", []) : new NotAppliedError("own");
     },
     refuse() {
-      throw Object.assign(new RangeError("not today"), { code: "NO" });
+      throw Object.assign(new RangeError("not today"), { code: "NO", expose: true });
     },
   },
   queries: {
     count({ count }, times?: number) {
-      if (count < 0) throw new Error("negative");
+      if (count < 0) throw Object.assign(new Error("negative"), { expose: true });
       return count * (times ?? 1);
     },
     kinds: () => [new Map([["a", 1n]]), new Set([new Date(0)]), Uint8Array.of(255)],

@@ -15,6 +15,9 @@ const SEATS = 20;
 const Positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 const Name = v.pipe(v.string(), v.trim(), v.nonEmpty("Enter a name"), v.maxLength(80));
 
+/** An error for the page to show. Without `expose`, an error's message stays on the server. */
+const refusal = (message: string) => Object.assign(new Error(message), { expose: true });
+
 export const freeSeats = (db: Database) =>
   SEATS - Number(db.prepare("SELECT total(seats) FROM bookings").pluck().get());
 
@@ -34,7 +37,7 @@ export const machine = defineDurableMachine({
   },
   commands: {
     book(db, { name, seats }, { now }) {
-      if (seats > freeSeats(db)) throw new Error("Not enough seats are free");
+      if (seats > freeSeats(db)) throw refusal("Not enough seats are free");
       const { lastInsertRowid } = db.prepare("INSERT INTO bookings (name, seats) VALUES (?, ?)").run(name, seats);
       const text = `${name} has booked for ${seats}`;
       db.prepare("INSERT INTO outbox (text, created, due) VALUES (?, ?, ?)").run(text, now, now);

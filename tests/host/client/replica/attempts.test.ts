@@ -71,7 +71,7 @@ describe("a silent member", () => {
     expect(await result).toBe(2);
   });
 
-  it("of 0.3.0, which tells no start, may still give the result", async () => {
+  it("that tells no start may still give the result", async () => {
     const { asked, client, last, requests } = scriptedClient();
     const result = client.queries.one();
     await pass(6000);
@@ -205,6 +205,25 @@ describe("a command's error", () => {
     const [error] = await Promise.all([outcomeOf(client.commands.add(1, { key: "k" })), pass(31_000)]);
     expect(error).toMatchObject({ name });
     expect(String(error).includes("new key")).toBe(name === "KeyReusedError");
+  });
+
+  const LOGGED_OUT: Failure = { status: 401, error: "not logged in", message: "log in", definite: true };
+
+  it.each<[string, Failure, object]>([
+    ["Node", LOGGED_OUT, { status: 401, definite: true }],
+    ["document", LOGGED_OUT, { name: "RequestError", status: 401, definite: false }],
+    ["Deno", { ...LOGGED_OUT, status: 403, error: "no permission" }, { status: 403, definite: false }],
+    ["document", REUSED, { name: "KeyReusedError", definite: false }],
+    ["document", { ...BAD_INPUT, async: true }, { name: "InputError", issues: [], definite: false }],
+    ["document", BAD_INPUT, { name: "InputError", definite: true }],
+  ])("with %s is definite only if the command cannot have caused it (%#)", async (global, failure, expected) => {
+    if (global !== "Node") vi.stubGlobal(global, {});
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const { client } = scriptedClient((request) =>
+      request.reply({ result: request.url.endsWith("sessions") ? 1 : [failure] }),
+    );
+    const [error] = await Promise.all([outcomeOf(client.commands.add()), pass(100)]);
+    expect(error).toMatchObject(expected);
   });
 
   it.each([

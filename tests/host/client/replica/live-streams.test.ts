@@ -321,9 +321,11 @@ it("fails at once at a URL that is no replica's", async () => {
   expect(log).toEqual(["error 404"]);
 });
 
-it("becomes a stream for each query at a member of 0.3.0", async () => {
+it("becomes a stream for each query behind a proxy that refuses the shared route", async () => {
   const { client, requests } = scriptedClient((request) =>
-    request.url.endsWith(WATCH_MANY_PATH) ? request.reply(UNKNOWN_NAME) : request.begin().event(undefined, request.url),
+    request.url.endsWith(WATCH_MANY_PATH)
+      ? request.begin("text/html", 404).end()
+      : request.begin().event(undefined, request.url),
   );
   const logs = [follow(client.watch.one).log, follow(client.watch.two, 1, { consistency: "local" }).log];
   await pass(10);

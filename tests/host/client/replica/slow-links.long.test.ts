@@ -38,7 +38,7 @@ async function serve(changes: Partial<LinkShape> = {}, hosts = "abc") {
   });
   const replica = await clock.settle(startReplica(machine, { onNotice() {} }));
   const shape = { ...PHONE, ...changes };
-  const link = new SlowLink(shape, callHandler(replica, { calls: true }));
+  const link = new SlowLink(shape, callHandler(replica, { calls: true, authorize: () => true }));
   const client = connect<typeof machine>(
     [...hosts].map((host) => `http://${host}`),
     { fetch: link.fetch },

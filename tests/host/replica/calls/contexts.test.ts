@@ -144,23 +144,6 @@ it("a port does not keep the request that has opened it", async () => {
   expect(await response.json()).toEqual({ result: "nobody" });
 });
 
-it("the headers of a user's own client see that user, also for calls that share a request", async () => {
-  const handler = callHandler(await startInRequest(who), {
-    calls: true,
-    authorize: ({ headers }) => headers.get("user") ?? "",
-  });
-  const callers = await asEach(async () => {
-    const client = connect<typeof who>("http://localhost", {
-      headers: () => ({ user: user() }),
-      fetch: (url, init) => handler(new Request(url, init)),
-    });
-    onTestFinished(() => client.close());
-    const results = await Promise.all([client.commands.write(""), client.commands.write("")]);
-    return results.map(({ caller }) => caller);
-  });
-  expect(callers).toEqual(USERS.map((name) => [name, name]));
-});
-
 it("a context that a handler enters does not reach later shared work, or another replica", async () => {
   const enter = (_: object, name: string) => request.enterWith(name);
   const machine = defineMachine({

@@ -8,7 +8,7 @@ type Statement = { sql: string; parameters: unknown[] };
 /** Returns the user's id. Call it in every public handler, so that the end of a session also ends its live queries. */
 export function userOf(db: Database, caller: Caller) {
   const session = db.prepare<unknown[], { userId: string }>("SELECT * FROM session WHERE id = ?").get(caller?.session);
-  if (!session) throw Object.assign(new Error("Please sign in"), { code: "signed-out" });
+  if (!session) throw Object.assign(new Error("Please sign in"), { code: "signed-out", expose: true });
   return session.userId;
 }
 
