@@ -60,8 +60,6 @@ const FORMAT = 3;
 export const CLUSTER_VERSION = 4;
 /** The version that brought users. */
 const AUTH_VERSION = 2;
-/** The version that brought longer requests (server/service/message-length.ts). */
-export const LONG_MESSAGE_VERSION = 3;
 /** The version that brought the cluster's identity. */
 export const IDENTITY_VERSION = 4;
 /** From this version on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */

@@ -1,7 +1,7 @@
 /** The entries that the key-value store's requests depend on: those that open sessions, and the one that raises the cluster version. */
 
 import { unguarded } from "../kv/guard.js";
-import { encodeRequest, isRequest, LONG_MESSAGE_VERSION, NOBODY } from "../kv/request.js";
+import { encodeRequest, IDENTITY_VERSION, isRequest, NOBODY } from "../kv/request.js";
 import { freeIndex, type SurvivingLog } from "../node/stand-ins.js";
 import { envelopeIn, sessionStandIns } from "../session/stand-ins.js";
 
@@ -10,7 +10,7 @@ import { envelopeIn, sessionStandIns } from "../session/stand-ins.js";
  * gap. If the store has it already, that changes nothing.
  * @param version that of node.json, which records only those above the default
  */
-export function storeStandIns(log: SurvivingLog, version = LONG_MESSAGE_VERSION): Map<number, Uint8Array> {
+export function storeStandIns(log: SurvivingLog, version = IDENTITY_VERSION - 1): Map<number, Uint8Array> {
   const standIns = sessionStandIns(log);
   for (const { command, index } of log.commands()) {
     if (index < (log.dropped[0]?.first ?? 0)) continue;

@@ -6,7 +6,7 @@ import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
 import type { RemovalMonitorOptions } from "../member/removal-monitor.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
-import { Administration, type AdministrationOptions } from "../port/cluster/administration.js";
+import { Administration } from "../port/cluster/administration.js";
 import { LeaderRouter } from "../port/cluster/leader-router.js";
 import type { AdministeredNode } from "../port/cluster/served-node.js";
 import type { Route } from "../port/net/http/route.js";
@@ -96,8 +96,6 @@ export class ClusterServices {
     const router = new LeaderRouter({ node, forwarder, isRemoved, runtime });
     this.router = router;
     this.forwarder = forwarder;
-    const expectCapable: AdministrationOptions["expectCapable"] = async (newMembers) =>
-      this.#version?.expectCapable(newMembers);
     this.administration = new Administration({
       node,
       router,
@@ -105,7 +103,6 @@ export class ClusterServices {
       // The state must be sound, because it has the users.
       catchUp: () => node.read("index"),
       now: () => runtime.now(),
-      expectCapable,
     });
     const withoutVersions = kind.checkFeature("revisions");
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
@@ -134,12 +131,11 @@ export class ClusterServices {
       const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
       const onRaised = () => {
         this.#identity?.check();
-        // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
+        // The snapshot records the version too, so a release that lacks it cannot load this state.
         void node.snapshot().catch(() => undefined);
       };
       this.#version = new VersionMonitor({
         node,
-        forwarder,
         record,
         runtime,
         version,

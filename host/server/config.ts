@@ -11,10 +11,10 @@ import type { Passwords } from "./auth/passwords.js";
 import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeTracing } from "./observe/node-tracing.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_WATCH_PROGRESS_MS, type QuotaSettings } from "./service/limits.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
 import type { ServerTuning } from "./tuning.js";
 
-export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
+export interface ServerConfig extends Partial<ServerTuning> {
   readonly id: number;
   /** The cluster's name, as a number. */
   readonly cluster: bigint;
@@ -88,7 +88,7 @@ export const DEFAULT_TUNING: Omit<ServerTuning, "quotaBytes"> = {
 };
 
 /** The tuning before the server fills in the default quota, which depends on the data directory. */
-export type GivenTuning = typeof DEFAULT_TUNING & Pick<QuotaSettings, "quotaBytes">;
+export type GivenTuning = typeof DEFAULT_TUNING & Partial<Pick<ServerTuning, "quotaBytes">>;
 
 /** The given tuning, with the defaults of {@link DEFAULT_TUNING}. Other fields are dropped. */
 export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): GivenTuning {

@@ -3,11 +3,9 @@
 import { resolve } from "node:path";
 import {
   checkDirectory,
-  hasLegacyDefaults,
   hasNodeFile,
   initialMembersOf,
   isNodeRecordLost,
-  LEGACY_DEFAULTS_NAME,
   type NodeRecord,
   type NodeStart,
   readNodeRecord,
@@ -42,8 +40,6 @@ export interface Persistence {
   readonly usersMemory: UsersMemory;
   readonly record: ClusterRecord;
   readonly roster: MemberRecord;
-  /** Whether the directory keeps the defaults of release 0.1.0. */
-  readonly isLegacy: boolean;
   stats(): WalStats;
   /**
    * Checks that the stored data is this node's. Call it before the node starts.
@@ -100,7 +96,6 @@ export function openPersistence(
   );
   const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
-  const isLegacy = hasLegacyDefaults(data, fileSystem);
   const roster = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
   let changes: NodeFileChanges | undefined;
   return {
@@ -109,7 +104,6 @@ export function openPersistence(
     storage,
     snapshots,
     usersMemory,
-    isLegacy,
     stats: () => storage.stats,
     verify: async (onRepair) => {
       expectKind("server", data, fileSystem);
@@ -128,7 +122,6 @@ export function openPersistence(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
         );
       }
-      if (isLegacy) log.warn({ event: "legacy-defaults" }, legacyWarning(data));
       const found = readNodeRecord(data, fileSystem);
       return found && initialMembersOf(found);
     },
@@ -168,7 +161,6 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
       },
     },
     stats: () => ({ syncs: 0, bytes: 0 }),
-    isLegacy: false,
     verify: async () => undefined,
     recordOwner: async () => undefined,
     close: async () => undefined,
@@ -208,11 +200,4 @@ function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, l
   if (datagrams !== undefined) start.maxDatagram = datagrams.maxMessageBytes + UDP_FRAME_HEADER_BYTES;
   if (storeBytes !== undefined) start.storeBytes = storeBytes;
   return start;
-}
-
-function legacyWarning(directory: string): string {
-  return (
-    "this directory keeps the defaults of 0.1.0: the node answers to every Host name without --allowed-hosts, and its default quota is 8 GiB. " +
-    `For the present defaults, delete ${resolve(directory, LEGACY_DEFAULTS_NAME)} and restart`
-  );
 }

@@ -37,8 +37,7 @@ import { MovedMembers } from "./lifecycle/moved.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
-import { effectiveQuota } from "./service/limits.js";
-import { longestMessage, MAX_MESSAGE_BYTES } from "./service/message-length.js";
+import { effectiveQuota, MAX_MESSAGE_BYTES } from "./service/limits.js";
 import { usedBytesOf } from "./service/quota.js";
 import type { StoreService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
@@ -105,7 +104,7 @@ export class Server {
         events.synced(duration);
       },
     });
-    const quota = effectiveQuota(config, this.#persistence.isLegacy);
+    const quota = effectiveQuota(config.quotaBytes);
     if (quota.warning !== undefined) log.warn({ event: "quota-above-memory" }, quota.warning);
     this.#tuning = { ...tuningOf(config), quotaBytes: quota.bytes };
     this.#network = this.#openNetwork();
@@ -254,7 +253,6 @@ export class Server {
       datagrams: this.#kind.datagrams,
       boardIdentity: { node: () => this.node, store: this.#persistence.record, runtime: this.#environment.runtime },
       addressOf: this.#moved.addressOf,
-      maxMessageBytes: () => longestMessage(this.#machine.space.clusterVersion),
       onNotice: (notice) => this.#events.connection(notice),
       onKeyNotice: (...notice) => this.#events.credentials(...notice),
     });
@@ -410,7 +408,7 @@ export class Server {
       admits: () => store.admits(),
       hosts: {
         listen: this.#config.http.host,
-        allowed: allowedHosts.length === 0 && this.#persistence.isLegacy ? ["*"] : allowedHosts,
+        allowed: allowedHosts,
         isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
         mayMissUsers: () => this.#persistence.usersMemory.hasUsers && !store.isReady,
         memberHosts: () =>

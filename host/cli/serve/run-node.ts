@@ -87,7 +87,6 @@ export interface ServedOptions
       | "http"
       | "hostName"
       | "boards"
-      | "legacyQuotaBytes"
     > {
   readonly data: string;
   readonly listen: SocketAddress;
@@ -103,7 +102,6 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
   const files = credentialFiles(options, holderOf(id), holderOf("*"));
   return {
     ...tuningOf(options),
-    legacyQuotaBytes: options.legacyQuotaBytes,
     id,
     cluster,
     identity: options.identity,

@@ -12,7 +12,6 @@ import { isStorageFile } from "../../storage/file-names.js";
 import { isLogFile, listIfThere } from "../../storage/fs/directory-kind.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import {
-  lacksChecksum,
   type MirroredText,
   mirroredNames,
   readMirrored,
@@ -27,12 +26,11 @@ import { ROSTER_FILE } from "./record.js";
 const FILE = "node.json";
 /** The name of the file that says that the cluster has users; see users-file.ts. */
 export const USERS_NAME = "users";
-/** The name of the file that marks a directory of release 0.1.0, once its node.json has been rewritten. */
-export const LEGACY_DEFAULTS_NAME = "legacy-defaults";
+/** A marker that stored directories may contain. It has no effect. */
+const LEGACY_DEFAULTS_NAME = "legacy-defaults";
 const MAX_ID = 0xffffffff;
 
-/** How the node was started the last time, as flags have it: enough to start it again. Earlier versions did not write it, and
- * pass over it. */
+/** How the node was started the last time, as flags have it: enough to start it again. */
 const startSchema = v.object({
   listen: v.string(),
   http: v.string(),
@@ -109,7 +107,7 @@ export function readNodeRecord(
     return v.parse(recordSchema, found);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    // An earlier release kept no copy. Like an emptied file, the flags replace it.
+    // A record without a checksum has no copy. Like an emptied file, the flags replace it.
     if (!/crc32c|clusterVersion/.test(text) && hasLog(directory, fileSystem)) return undefined;
     const reason = reasonOf(error);
     throw new UsageError(
@@ -136,23 +134,6 @@ export function readCopies(file: string, fileSystem: FileSystem): MirroredText {
 /** Whether node.json or its copy exists, whatever it says. A node writes them only when its log is durable. */
 export function hasNodeFile(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return readCopies(join(directory, FILE), fileSystem).text !== undefined;
-}
-
-/** Whether the directory keeps the defaults of release 0.1.0, which are less strict. */
-export function hasLegacyDefaults(directory: string, fileSystem: FileSystem): boolean {
-  return (
-    readIfThere(join(directory, LEGACY_DEFAULTS_NAME), fileSystem) !== undefined ||
-    isOfFirstRelease(directory, fileSystem)
-  );
-}
-
-/** Whether release 0.1.0 wrote node.json. An edited file lacks its checksum too, but has a copy. */
-function isOfFirstRelease(directory: string, fileSystem: FileSystem): boolean {
-  const names = listIfThere(directory, fileSystem);
-  if (mirroredNames(FILE).every((name) => names.includes(name))) return false;
-  // The mark of a restore in progress has no checksum and no copy either.
-  if (readTextIfThere(join(directory, FILE), fileSystem)?.startsWith('{"unfinished":')) return false;
-  return lacksChecksum(join(directory, FILE), (file) => readTextIfThere(file, fileSystem));
 }
 
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
@@ -196,12 +177,6 @@ export async function writeNodeRecord(
   const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
   const text = `${JSON.stringify({ ...identity, transport }, undefined, 2)}\n`;
   const found = readCopies(file, fileSystem);
-  if (!found.isIntact && found.text !== undefined && isOfFirstRelease(directory, fileSystem))
-    await replaceFile(
-      join(directory, LEGACY_DEFAULTS_NAME),
-      "While this file exists, the node keeps the defaults of release 0.1.0.\n",
-      fileSystem,
-    );
   if (!found.isIntact || found.text !== text) await writeMirrored(file, text, fileSystem);
 }
 

@@ -38,17 +38,11 @@ const AS_CONFIGURED: AddressResolver = (_, address) => address;
 
 /** The TCP transport of a server. It takes addresses as the configuration has them, with their HTTP part. */
 export class MemberTransport extends TcpTransport {
-  /** @param longest the longest message that all members take at present */
   constructor(
     options: TcpTransportOptions,
     private readonly addressOf = AS_CONFIGURED,
-    private readonly longest = () => Number.POSITIVE_INFINITY,
   ) {
     super(options);
-  }
-
-  override get maxMessageBytes(): number {
-    return Math.min(super.maxMessageBytes, this.longest());
   }
 
   override addPeer(peer: NodeId, address: string): void {

@@ -46,8 +46,6 @@ export interface PeerNetworkOptions {
   readonly boardIdentity: BoardIdentityOptions;
   /** The present address of a member that has `address` in the configuration. */
   readonly addressOf: (id: NodeId, address: string) => string;
-  /** The longest message that all servers accept at present. */
-  readonly maxMessageBytes: () => number;
   readonly onNotice: (notice: Notice) => void;
   /** Called when the key for datagrams was reloaded, or the new key was refused. */
   readonly onKeyNotice: (message: string, isRefused: boolean) => void;

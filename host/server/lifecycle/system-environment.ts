@@ -38,11 +38,10 @@ function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, identity, maxMessageBytes, onNotice } = options;
+  const { addressOf, cluster, credentials, id, identity, onNotice } = options;
   const transport = new MemberTransport(
     { id, cluster, identity, host, port, onNotice, tls: credentials, backoffMaxMs: MAX_REDIAL_MS },
     addressOf,
-    maxMessageBytes,
   );
   return {
     transport,

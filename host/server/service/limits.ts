@@ -29,6 +29,8 @@ const MIN_MEMORY_PER_BYTE = 1.5;
 /** Bytes of memory that this process may use: the limit of its container, or the machine's memory. */
 export const PROCESS_MEMORY_BYTES = processMemoryBytes();
 
+/** The longest message between servers: room for etcd's longest request, 1.5 MiB, with the rest of its command. */
+export const MAX_MESSAGE_BYTES = 2 * MIB;
 /** ms between two progress messages to an idle watch, as in etcd. */
 export const DEFAULT_WATCH_PROGRESS_MS = 600_000;
 /** Bytes of memory that history may take. */
@@ -43,30 +45,20 @@ export function defaultQuota(memory: number): number {
   return Math.min(MAX_DEFAULT_QUOTA_BYTES, quotaIn(memory, DEFAULT_MEMORY_PER_BYTE));
 }
 
-export interface QuotaSettings {
-  readonly quotaBytes?: number;
-  /** Replaces `quotaBytes` in a directory of 0.1.0. The chart sets both, because it cannot see its volumes. */
-  readonly legacyQuotaBytes?: number | undefined;
-}
-
 /**
- * The quota in effect, with a warning if the wanted one does not fit. A quota never stops a start: a small store runs with any.
- * @param isLegacy whether the directory keeps the defaults of 0.1.0, whose quota did not depend on the memory
+ * The quota in effect, with a warning if the wanted one does not fit. A quota never stops a start: a small store runs
+ * with any.
  */
 export function effectiveQuota(
-  { legacyQuotaBytes, quotaBytes }: QuotaSettings,
-  isLegacy: boolean,
+  quotaBytes: number | undefined,
   memory = PROCESS_MEMORY_BYTES,
 ): { readonly bytes: number; readonly warning?: string } {
-  const wanted = isLegacy
-    ? (legacyQuotaBytes ?? quotaBytes ?? MAX_DEFAULT_QUOTA_BYTES)
-    : (quotaBytes ?? defaultQuota(memory));
+  const wanted = quotaBytes ?? defaultQuota(memory);
   const max = Math.min(MAX_QUOTA_BYTES, quotaIn(memory, MIN_MEMORY_PER_BYTE));
   if (wanted <= max) return { bytes: wanted };
-  const bytes = isLegacy ? Math.min(wanted, MAX_QUOTA_BYTES) : max;
   const reason = max === MAX_QUOTA_BYTES ? "" : ` in the ${Math.floor(memory / MIB)} MiB that this process may use`;
-  const hint = `give at most ${max} as --quota-bytes. The quota in effect is ${bytes}`;
-  return { bytes, warning: `a quota of ${wanted} bytes is more than the store can hold${reason}: ${hint}` };
+  const hint = `give at most ${max} as --quota-bytes, which is the quota in effect`;
+  return { bytes: max, warning: `a quota of ${wanted} bytes is more than the store can hold${reason}: ${hint}` };
 }
 
 function quotaIn(memory: number, memoryPerByte: number): number {

@@ -2,7 +2,7 @@
 
 import { StoreError } from "../../kv/errors.js";
 import type { KeySpace } from "../../kv/key-space.js";
-import { MAX_MESSAGE_BYTES } from "./message-length.js";
+import { MAX_MESSAGE_BYTES } from "./limits.js";
 
 /** Keys and history together may take this multiple of the quota, until history is compacted. */
 const HISTORY_SHARE = 1.25;

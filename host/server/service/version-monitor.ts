@@ -11,16 +11,11 @@
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
-import { CLUSTER_VERSION, encodeRequest, IDENTITY_VERSION } from "../../kv/request.js";
+import { CLUSTER_VERSION, encodeRequest } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { ClusterError } from "../../port/cluster/cluster-error.js";
-import { httpAddressIn, httpAddressOf } from "../../port/cluster/served-node.js";
-import { VERSION_PATH } from "../../port/net/http/forwarded-paths.js";
 import type { ServerRuntime } from "../../port/runtime.js";
-import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
-import { type Forwarder, question } from "../cluster/forwarder.js";
 import type { BackendNode } from "./node-backend.js";
 
 /** The interval between rounds of asking the members for their versions, in ms. */
@@ -39,15 +34,14 @@ const LAST_BOOTSTRAP_ROUND = 6;
 const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
 
 export interface VersionMonitorOptions {
-  readonly node: BackendNode & Pick<RaftNode<unknown>, "report" | "requests">;
+  readonly node: BackendNode & Pick<RaftNode<unknown>, "requests">;
   readonly record: Pick<ClusterRecord, "keepVersion">;
   readonly runtime: Pick<ServerRuntime, "after">;
-  readonly forwarder: Forwarder;
   /** The cluster version that the log records; 0 for none. */
   readonly version: () => number;
   /** Whether no key was ever written, as far as this node has applied. */
   readonly isUnwritten: () => boolean;
-  /** Runs before the leader raises the version to {@link IDENTITY_VERSION} or beyond. A rejection ends the round. */
+  /** Runs before the leader raises the version. A rejection ends the round. */
   readonly prepare: () => Promise<void>;
   /** Called when the cluster version has risen. */
   readonly onRaised: () => void;
@@ -97,25 +91,6 @@ export class VersionMonitor {
     return this.#options.version() < version && this.#reason === UNASKED;
   }
 
-  /**
-   * Checks that new members support the cluster version. An older release would skip requests that the log has already.
-   * A member that does not respond passes, because it may not have started yet.
-   * @throws {ClusterError} if one of these nodes is of an older release
-   */
-  async expectCapable(newMembers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
-    const needed = this.#options.version();
-    if (needed === 0) return;
-    await Promise.all(
-      newMembers.map(async ({ address, id }) => {
-        const http = httpAddressIn(address);
-        const version = http === undefined ? undefined : await this.#ask(http);
-        if (version === undefined || version >= needed) return;
-        const problem = `node ${id} runs an older release, which does not understand all that this cluster has stored`;
-        throw new ClusterError("bad change", `${problem}: start it with the release of the other members`);
-      }),
-    );
-  }
-
   #isSettled(): boolean {
     return this.#options.version() >= CLUSTER_VERSION;
   }
@@ -154,7 +129,7 @@ export class VersionMonitor {
     const started = all.filter(({ isSilent }) => isSilent !== true);
     if (started.some(({ version }) => version < CLUSTER_VERSION)) this.#isNew = false;
     const hasMajority = this.#isNew && this.#rounds >= MAJORITY_ROUND && 2 * started.length > all.length;
-    const responses = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
+    const responses = hasMajority && node.isLeader ? started : all;
     const lowest = responses.reduce((one, other) => (other.version < one.version ? other : one));
     const mayPass = this.#isNew && this.#rounds <= LAST_BOOTSTRAP_ROUND;
     if (lowest.problem !== undefined && !mayPass) this.#reason = lowest.problem;
@@ -165,30 +140,9 @@ export class VersionMonitor {
     await take(encodeRequest({ kind: "clusterVersion", version: lowest.version }, { node: 0, number: 0 }));
   }
 
-  /** Whether a member that did not respond still accepts entries, and so would get the new version in any release. */
-  #replicatesToSilent(versions: readonly (MemberVersion & { readonly id: number })[]): boolean {
-    return versions.some(({ id, isSilent }) => isSilent && this.#takesEntries(id));
-  }
-
-  #takesEntries(id: number): boolean {
-    return this.#options.node.report().members.some((one) => one.id === id && (one.progress?.match ?? 0) > 0);
-  }
-
-  /**
-   * Asks over Raft's connection, which may work although the member's HTTP address leads elsewhere.
-   * @returns undefined without a response, which older releases never give
-   */
-  async #askFollower(id: number): Promise<number | undefined> {
-    if (!this.#takesEntries(id)) return undefined;
-    const { requests } = this.#options.node;
-    const response = requests.request(id, RequestKind.PREPARE_VERSION, Uint8Array.of(0), { timeout: RESPONSE_MS });
-    return await response.then(([version = IDENTITY_VERSION]) => version).catch(() => undefined);
-  }
-
-  /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
+  /** Closes the members' data directories to older releases. Rejects unless all confirm it. */
   async #prepare(version: number, members: readonly Pick<MemberInfo, "id">[]): Promise<void> {
     const { node, prepare, record } = this.#options;
-    if (version < IDENTITY_VERSION) return;
     const others = members.filter(({ id }) => id !== node.status.id);
     const options = { timeout: PREPARE_MS };
     const request = Uint8Array.of(version);
@@ -203,12 +157,9 @@ export class VersionMonitor {
   async #versionOf(id: number): Promise<MemberVersion> {
     const { node } = this.#options;
     if (id === node.status.id) return { version: CLUSTER_VERSION };
-    const address = httpAddressOf(node, id);
-    if (address === undefined) {
-      const problem = `node ${id} serves no HTTP, so nobody knows whether it understands this request: give it an address for that`;
-      return { version: 0, problem };
-    }
-    const version = (await this.#ask(address)) ?? (await this.#askFollower(id));
+    // Raft's connection may work although the member's HTTP address leads elsewhere.
+    const asked = node.requests.request(id, RequestKind.PREPARE_VERSION, Uint8Array.of(0), { timeout: RESPONSE_MS });
+    const [version] = await asked.catch(() => []);
     if (version === undefined) {
       return {
         version: 0,
@@ -218,17 +169,5 @@ export class VersionMonitor {
     }
     if (version >= CLUSTER_VERSION) return { version: CLUSTER_VERSION };
     return { version, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
-  }
-
-  /** @returns undefined without a response, 0 for the response of an older release */
-  async #ask(address: SocketAddress): Promise<number | undefined> {
-    const request = question(VERSION_PATH);
-    const outcome = await this.#options.forwarder.send(address, request, RESPONSE_MS);
-    if (outcome.kind !== "answer") return undefined;
-    const { body, status } = outcome.response;
-    if (status !== 200) return 0;
-    const response: unknown = JSON.parse(body.toString());
-    const hasVersion = typeof response === "object" && response !== null && "level" in response;
-    return hasVersion && typeof response.level === "number" ? response.level : 0;
   }
 }

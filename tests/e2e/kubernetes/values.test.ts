@@ -108,11 +108,6 @@ test("an API server takes the chart with every set of values, and Helm refuses v
     expect(applied.stderr, set).toBe("");
   }
 
-  const legacyQuota = "METALRAFT_LEGACY_QUOTA_BYTES";
-  expect((await plane.helm("template", "demo", CHART)).stdout).toContain(legacyQuota);
-  const ownQuota = await plane.helm("template", "demo", CHART, "--set", "extraArgs={--quota-bytes=1GiB}");
-  expect(ownQuota.stdout).not.toContain(legacyQuota);
-
   const refused = plane.helm("template", "demo", CHART, "--set", "replica=3");
   await expect(refused).rejects.toThrow(/replica/);
   const claimless = plane.helm("template", "demo", CHART, "--set", "backup.schedule=@daily");

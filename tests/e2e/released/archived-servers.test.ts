@@ -37,8 +37,6 @@ async function serve(archive: Archive, part: string): Promise<string[]> {
     const node = new CliProcess(["serve", ...flags, ...QUICK], { cwd });
     onTestFinished(() => expect(node.stderr.match(/"event":"[^"]+"/g)?.join()).not.toMatch(DAMAGE));
     await expect.poll(() => statusOf(`http://${http(id)}/readyz`)).toBe(200);
-    // Only the directories of 0.1.0 keep its defaults. A restored directory is a new one.
-    expect(node.stderr.includes("legacy-defaults")).toBe(part === "data");
     return `http://${http(id)}`;
   });
   return Promise.all(starts);

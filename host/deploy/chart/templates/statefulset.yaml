@@ -124,12 +124,8 @@ spec:
             - {{ . | quote }}
             {{- end }}
           env:
-            # Variables, because the image of an older release would refuse the flags.
             - { name: METALRAFT_CONFIG_MAP, value: {{ include "metalraft.name" . }}-cluster }
             - { name: METALRAFT_SCALE_DOWN_TIMEOUT, value: {{ div (.Values.terminationGracePeriodSeconds | default 600) 2 | quote }} }
-            {{- if not (contains "--quota-bytes" (toJson .Values.extraArgs)) }}
-            - { name: METALRAFT_LEGACY_QUOTA_BYTES, value: "8589934592" }
-            {{- end }}
             {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

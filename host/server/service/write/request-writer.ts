@@ -10,7 +10,7 @@ import type { TxnRequest } from "../../../kv/types.js";
 import type { CallOptions } from "../../auth/access-control.js";
 import { requiredPermissions } from "../../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
-import { MAX_MESSAGE_BYTES } from "../message-length.js";
+import { MAX_MESSAGE_BYTES } from "../limits.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import { checkCost, countCopiedBytes, countVisits } from "./txn-cost.js";
 import type { TxnQueue } from "./txn-queue.js";

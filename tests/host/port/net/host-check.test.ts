@@ -1,9 +1,8 @@
 /** A page of another site cannot reach a node on loopback by having its own name lead there. */
 
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { StoppedNode } from "../../../../host/index.js";
 import { USERS_NAME } from "../../../../host/member/directory/node-record.js";
 import { expectKnownHost, type HostCheckOptions } from "../../../../host/port/net/host-check.js";
 import { startServer } from "../../../../host/server/start-server.js";
@@ -68,31 +67,11 @@ test("a restarted server that has not loaded its users refuses a foreign name on
   expect(await statusAtStart()).toBe(503);
 });
 
-test.each(["upgraded", "recovered"])(
-  "a directory of 0.1.0 that is %s answers to every name and warns, until its marker is deleted",
-  async (way) => {
-    const data = temporaryDirectory();
-    const run = async (allowedHosts: string[] = []) => {
-      const lines: string[] = [];
-      const server = await startServer({ data, allowedHosts, onLog: (line) => lines.push(line) });
-      const status = await new Promise((resolve) => {
-        const options = { headers: { host: "kv.example" }, agent: false };
-        get(`${server.url}/v1/status`, options, (response) => resolve(response.resume().statusCode));
-      });
-      await server.stop();
-      return { status, warns: lines.join().includes("legacy-defaults") };
-    };
-    expect(await run()).toEqual({ status: 403, warns: false });
-    rmSync(`${data}/node.json.copy`);
-    writeFileSync(`${data}/node.json`, JSON.stringify({ cluster: "0x1", id: 1, origin: "first" }));
-    if (way === "recovered") {
-      const stopped = new StoppedNode({ id: 1, directory: data });
-      await stopped.write([{ id: 1, address: "127.0.0.1:1,http=127.0.0.1:2" }]).finally(() => stopped.release());
-    }
-    expect(await run()).toEqual({ status: 200, warns: true });
-    expect(await run()).toEqual({ status: 200, warns: true });
-    expect(await run(["other.example"])).toEqual({ status: 403, warns: true });
-    rmSync(`${data}/legacy-defaults`);
-    expect(await run()).toEqual({ status: 403, warns: false });
-  },
-);
+test("a directory with the marker legacy-defaults opens, and refuses a foreign name like any other", async () => {
+  const data = temporaryDirectory();
+  writeFileSync(`${data}/legacy-defaults`, "");
+  const server = await startServer({ data });
+  onTestFinished(() => server.stop());
+  const { status } = await server.handle({ method: "GET", url: "/v1/status", headers: { host: "kv.example" } });
+  expect(status).toBe(403);
+});

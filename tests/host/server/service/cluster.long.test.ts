@@ -1,7 +1,6 @@
 /** The store in a cluster: any node takes any request, and no watch notices a change of leader. */
 
-import { createServer } from "node:http";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
 import { eventually } from "../../../support/processes/harness.js";
@@ -109,72 +108,4 @@ test("a watch on one node sees what others take, in order, while leaders go and 
   }
   const hashes = await Promise.all([...nodes.running.values()].map(({ store }) => store.hash(seen.at(-1))));
   expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
-});
-
-describe("as long as one member does not understand requests", () => {
-  test("they are refused, and say which one that is", async () => {
-    const nodes = new Nodes(await freeNodePorts(3));
-    const [, , older] = nodes.members;
-    // What a node of the first release answers.
-    const server = createServer((_, response) => response.writeHead(404).end("{}")).listen(older?.http, "127.0.0.1");
-    const first = await nodes.start(1);
-    await nodes.start(2);
-    const ask = () => first.store.put({ key: bytes("a"), value: bytes("1") }).then(() => "done", String);
-    await eventually(
-      "the older one to be named",
-      async () => (await ask()).includes("node 3 runs an older") || undefined,
-    );
-    server.closeAllConnections();
-    await new Promise((resolve) => server.close(resolve));
-    await eventually(
-      "the missing one to be named",
-      async () => (await ask()).includes("node 3 does not say") || undefined,
-    );
-    await nodes.start(3);
-    await capable(first.store);
-    expect(await ask()).toBe("done");
-  });
-
-  test("no node of an older release is added any more, over any protocol", async () => {
-    const [own, older] = await freeNodePorts(2);
-    const nodes = new Nodes(own === undefined ? [] : [own]);
-    const { store } = await nodes.start(1);
-    await capable(store);
-    // What a node of the first release answers.
-    const server = createServer((_, response) => response.writeHead(404).end("{}")).listen(older?.http, "127.0.0.1");
-    onTestFinished(() => {
-      server.closeAllConnections();
-      server.close();
-    });
-    const addresses = { raft: `127.0.0.1:${older?.raft}`, http: `127.0.0.1:${older?.http}` };
-    const post = async (path: string, body: object) => {
-      const response = await fetch(`http://127.0.0.1:${own?.http}${path}`, {
-        method: "POST",
-        body: JSON.stringify(body),
-      });
-      return `${response.status} ${await response.text()}`;
-    };
-    const refused = "node 2 runs an older release, which does not understand all that this cluster has stored";
-    expect(await post("/v1/members", { id: 2, ...addresses, role: "learner" })).toContain(refused);
-    const peerURLs = [addresses.raft, addresses.http].map((address) => `http://${address}`);
-    expect(await post("/v3/cluster/member/add", { peerURLs, isLearner: true })).toMatch(/^4\d\d /);
-    expect(await post("/v3/cluster/member/list", {})).not.toContain("node-2");
-  });
-
-  test("that includes users, while older requests are carried out", async () => {
-    const nodes = new Nodes(await freeNodePorts(3));
-    const [, , older] = nodes.members;
-    // What a node answers that knows everything but users.
-    const response = createServer((_, response) => response.end('{"level":1}')).listen(older?.http, "127.0.0.1");
-    const first = await nodes.start(1);
-    await nodes.start(2);
-    await capable(first.store);
-    const add = () =>
-      first.store.users.change({ kind: "addUser", user: "ann", password: "ann" }).then(() => "", String);
-    expect(await add()).toContain("node 3 runs an older release, which does not understand this request: upgrade it");
-    response.closeAllConnections();
-    await new Promise((resolve) => response.close(resolve));
-    await nodes.start(3);
-    await eventually("the members to agree", async () => ((await add()) === "" ? true : undefined));
-  });
 });

@@ -153,26 +153,11 @@ test("the quota follows from the memory, and one that does not fit is lowered", 
   expect([512 * MIB, 2 * GIB, 64 * GIB].map((memory) => Math.floor(defaultQuota(memory) / MIB))).toEqual([
     85, 597, 8192,
   ]);
-  expect(effectiveQuota({ quotaBytes: GIB, legacyQuotaBytes: 8 * GIB }, false, 2 * GIB)).toEqual({ bytes: GIB });
-  expect(effectiveQuota({ quotaBytes: 8 * GIB }, false, 2 * GIB)).toEqual({
+  expect(effectiveQuota(GIB, 2 * GIB)).toEqual({ bytes: GIB });
+  expect(effectiveQuota(8 * GIB, 2 * GIB)).toEqual({
     bytes: 1252698794,
     warning: expect.stringContaining("in the 2048 MiB that this process may use: give at most 1252698794"),
   });
-});
-
-test.each([
-  ["no flag", {}, 8 * GIB],
-  ["the chart's settings", { quotaBytes: 85 * MIB, legacyQuotaBytes: 8 * GIB }, 8 * GIB],
-  ["its own flag", { quotaBytes: 4 * GIB }, 4 * GIB],
-  ["more than the store can address", { quotaBytes: 40 * GIB }, 16 * GIB],
-])("a directory of 0.1.0 keeps its quota and warns, with %s", (_, given, bytes) => {
-  const warning = expect.stringContaining("more than the store can hold");
-  expect(effectiveQuota(given, true, 2 * GIB)).toEqual({ bytes, warning });
-});
-
-test("a directory of 0.1.0 takes a quota that equals the present default", () => {
-  const quotaBytes = defaultQuota(2 * GIB);
-  expect(effectiveQuota({ quotaBytes }, true, 2 * GIB)).toEqual({ bytes: quotaBytes });
 });
 
 test("a node whose apply loop is stuck is not ready, until it has caught up", async () => {
