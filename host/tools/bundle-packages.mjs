@@ -43,7 +43,7 @@ for (const [name, sources] of Object.entries(INCLUDED)) {
     bundle: true,
     external: Object.keys(dependencies),
     format: "esm",
-    platform: "node",
+    platform: sources.every(({ isPortable }) => isPortable) ? "browser" : "node",
     // Unused code can be left out only of ES modules.
     mainFields: ["module", "main"],
     conditions: ["module"],

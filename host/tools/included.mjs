@@ -22,12 +22,14 @@ export const INCLUDED_DIRECTORY = join(ROOT, "build/packages");
  * @property {readonly string[]} [names] The exports that are used; by default, all.
  * @property {string} [types] Its declarations, below node_modules/, which are copied. Without them, a bundled package's types
  *   resolve only in a checkout, so they must not appear in what this package exports.
+ * @property {boolean} [isPortable] Whether to take its variant for browsers, which runs everywhere.
  */
 
 /** The sources of each module, by its name. @type {Readonly<Record<string, readonly Source[]>>} */
 export const INCLUDED = {
   cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
+  encoding: [{ from: "@exodus/bytes/encoding-browser.js", names: ["legacyHookDecode"], isPortable: true }],
   "eventsource-parser": [{ from: "eventsource-parser" }],
   "javascript-parser": [
     { from: "acorn", names: ["parse"] },

@@ -7,6 +7,7 @@ import type * as Frontend from "assemblyscript";
 import type * as Asc from "assemblyscript/asc";
 import type Binaryen from "assemblyscript/binaryen";
 import { createRequire } from "../../base/create-require.js";
+import { decodeText, TextError } from "../../base/text.js";
 import { At, MachineFileError } from "../layout.js";
 
 const LIBRARY = "firmware/wasm/assembly";
@@ -43,31 +44,14 @@ export interface Compiled {
   functionNames(): string[];
 }
 
-/**
- * Decodes a source file strictly, because a guessed character would become a part of the machine.
- * @throws {MachineFileError}
- */
-function decodeSource(path: string, bytes: Buffer, encoding: string): string {
-  const refusal = (place: string) =>
-    new MachineFileError(`${place} is not valid ${encoding.toUpperCase()}: save the file as UTF-8`);
-  const lenient = new TextDecoder(encoding).decode(bytes);
-  // UTF-16 without its mark, or UTF-32.
-  if (lenient.slice(0, 2).includes("\0")) throw refusal(basename(path));
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw refusal(`line ${lenient.slice(0, lenient.indexOf("\ufffd")).split(/\r\n?|\n/).length} of ${basename(path)}`);
-  }
-}
-
+/** @throws {MachineFileError} if the file is not text */
 function readSource(path: string): string | null {
   if (!existsSync(path)) return null;
-  const bytes = readFileSync(path);
-  // As Windows' editors and shells may save it. The decoder drops a byte order mark.
-  const encoding = { 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0] ?? "utf-8";
-  const text = decodeSource(path, bytes, encoding);
-  // The compiler ends a comment only at a line feed.
-  return text.includes("\n") ? text : text.replaceAll("\r", "\n");
+  try {
+    return decodeText(readFileSync(path), basename(path));
+  } catch (error) {
+    throw error instanceof TextError ? new MachineFileError(error.message) : error;
+  }
 }
 
 function readLibrary(name: string): string | null {

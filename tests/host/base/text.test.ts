@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { decodeText, linesOf, TextError } from "../../../host/base/text.js";
 
 const JSON_TEXT = '{"a": "ä"}\n';
-const utf16 = Buffer.from(JSON_TEXT, "utf16le");
 
 test.each([
   ["as it is", Buffer.from(JSON_TEXT)],
@@ -13,16 +12,21 @@ test.each([
   ["with those of old Macs", Buffer.from(JSON_TEXT.replace("\n", "\r"))],
   ["in UTF-16", Buffer.from(`\ufeff${JSON_TEXT}`, "utf16le")],
   ["in UTF-16, the other way round", Buffer.from(`\ufeff${JSON_TEXT}`, "utf16le").swap16()],
-  ["in UTF-16 without a mark", utf16],
-  ["and that the other way round", Buffer.from(utf16).swap16()],
 ])("text %s is read", (_, bytes) => {
   expect(decodeText(bytes, "f")).toBe(JSON_TEXT);
 });
 
-test("what is no text is refused, with the line", () => {
-  const latin = Buffer.from("a\nb\n\u00e4\n", "latin1");
-  expect(() => decodeText(latin, "f")).toThrow("f is not text in UTF-8 (line 3): save it as UTF-8");
-  expect(() => decodeText(Buffer.from("ab\0cd"), "f")).toThrow(TextError);
+test.each([
+  ["Latin-1", Buffer.from("a\r\nb\r\n\u00e4\r\n", "latin1"), 3],
+  ["UTF-16 without a mark", Buffer.from(JSON_TEXT, "utf16le"), 1],
+  ["UTF-16 without a mark, the other way round", Buffer.from(JSON_TEXT, "utf16le").swap16(), 1],
+  ["a Cyrillic password in UTF-16 without a mark", Buffer.from("пароль", "utf16le"), 1],
+  ["UTF-16 that is cut", Buffer.from("\ufeffa\nb", "utf16le").subarray(0, -1), 2],
+  ["UTF-32", Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0), 1],
+  ["a binary file", Buffer.from("ab\0cd"), 1],
+])("%s is refused, with the line", (_, bytes, line) => {
+  const message = `f is not text in UTF-8, or in UTF-16 with a byte-order mark (line ${line}): save it as UTF-8`;
+  expect(() => decodeText(bytes, "f")).toThrow(new TextError(message));
 });
 
 test("lines are those that are not blank, with their numbers, out of a spreadsheet's quotes", () => {

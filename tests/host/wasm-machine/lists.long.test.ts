@@ -103,8 +103,8 @@ it("an upgrade warns of renumbered enums, and of each call that changes", { time
 });
 
 it.each([
-  ["latin1", "line 2 of my machine.ts is not valid UTF-8"],
-  ["utf16le", "my machine.ts is not valid UTF-8"],
+  ["latin1", /my machine.ts is not text in UTF-8.*\(line 2\)/],
+  ["utf16le", /my machine.ts is not text in UTF-8.*\(line 1\)/],
 ] as const)("a source in %s without a mark is refused", { timeout: COMPILE_TIMEOUT }, async (encoding, message) => {
   const source = sourceFile("");
   writeFileSync(source, 'export function f(): void {\n  assert(false, "geöffnet");\n}', encoding);

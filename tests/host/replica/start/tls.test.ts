@@ -67,7 +67,11 @@ it("takes PEM as text, as bytes and as a list, also beside the name of a file", 
   for (const tls of [
     { ca, cert, key: key.replaceAll("\n", "\r\n") },
     { ca: [contentsOf(new TestAuthority()).ca, Buffer.from(ca)], cert: authority.files(1).cert, key: Buffer.from(key) },
-    { ca: Buffer.from(ca, "utf16le"), cert: cert.replaceAll("\n", "\n    "), key: key.replaceAll("\n", "\\n") },
+    {
+      ca: Buffer.from(`\ufeff${ca}`, "utf16le"),
+      cert: cert.replaceAll("\n", "\n    "),
+      key: key.replaceAll("\n", "\\n"),
+    },
     authority.unchecked(1),
   ]) {
     const { count, url } = await start(tls);
