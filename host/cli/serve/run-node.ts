@@ -77,16 +77,7 @@ export interface ServedOptions
     MetricsFlags,
     Pick<
       ServerConfig,
-      | "id"
-      | "cluster"
-      | "identity"
-      | "origin"
-      | "members"
-      | "listed"
-      | "moved"
-      | "http"
-      | "hostName"
-      | "boards"
+      "id" | "cluster" | "identity" | "origin" | "members" | "listed" | "moved" | "http" | "hostName" | "boards"
     > {
   readonly data: string;
   readonly listen: SocketAddress;

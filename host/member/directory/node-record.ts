@@ -11,12 +11,7 @@ import { UsageError } from "../../base/usage-error.js";
 import { isStorageFile } from "../../storage/file-names.js";
 import { isLogFile, listIfThere } from "../../storage/fs/directory-kind.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import {
-  type MirroredText,
-  mirroredNames,
-  readMirrored,
-  writeMirrored,
-} from "../../storage/fs/mirrored-file.js";
+import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";

@@ -2,6 +2,8 @@
 
 import { expect, it, onTestFinished } from "vitest";
 import { DiskSnapshotStore, GroupHost, GroupWal, TcpTransport } from "../../../host/index.js";
+import { CLUSTER_VERSION } from "../../../host/kv/request.js";
+import { readNodeRecord } from "../../../host/member/directory/node-record.js";
 import { PodVolume } from "../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { CliProcess, QUICK, runCli } from "../../support/processes/harness.js";
@@ -54,13 +56,19 @@ async function expectUsersLeaseAndKey(url: string, lease: bigint | string, index
 }
 
 it.each(["data", "cluster.backup"])("0.1.0 (94da225): %s keeps its keys, users and lease", async (part) => {
-  for (const url of await serve(new Archive("0.1.0-94da225"), part)) {
+  const archive = new Archive("0.1.0-94da225");
+  for (const url of await serve(archive, part)) {
     const values = Object.fromEntries(await keysAt(`${url}/v1/keys`));
     expect(values).toMatchObject({ "key/8": "value 188", late: "late 30", binary: "AP8B" });
     expect(values).not.toHaveProperty("key/7");
     if (part === "data")
       expect(await get(`${url}/v1/keys?key=key/8&revision=130`)).toMatchObject({ keys: [{ value: "value 128" }] });
     await expectUsersLeaseAndKey(url, 0x04f02b9185ca5386n, 248);
+  }
+  // The cluster version rises, and only then does the cluster get an identity.
+  for (const directory of part === "data" ? IDS.map((id) => `data/${id}`) : ["restored"]) {
+    const record = () => readNodeRecord(archive.path(directory));
+    await expect.poll(record).toMatchObject({ clusterVersion: CLUSTER_VERSION, identity: expect.any(String) });
   }
 });
 

@@ -72,6 +72,9 @@ test("a directory with the marker legacy-defaults opens, and refuses a foreign n
   writeFileSync(`${data}/legacy-defaults`, "");
   const server = await startServer({ data });
   onTestFinished(() => server.stop());
-  const { status } = await server.handle({ method: "GET", url: "/v1/status", headers: { host: "kv.example" } });
+  const status = await new Promise((resolve) => {
+    const options = { headers: { host: "kv.example" }, agent: false };
+    get(`${server.url}/v1/status`, options, (response) => resolve(response.resume().statusCode));
+  });
   expect(status).toBe(403);
 });

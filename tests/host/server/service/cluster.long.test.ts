@@ -1,8 +1,9 @@
 /** The store in a cluster: any node takes any request, and no watch notices a change of leader. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
+import { RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { eventually } from "../../../support/processes/harness.js";
 import { freeNodePorts, Nodes } from "./nodes.js";
 
@@ -108,4 +109,28 @@ test("a watch on one node sees what others take, in order, while leaders go and 
   }
   const hashes = await Promise.all([...nodes.running.values()].map(({ store }) => store.hash(seen.at(-1))));
   expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
+});
+
+test("requests are refused, with the member's name, until every member says that it understands them", async () => {
+  const nodes = new Nodes(await freeNodePorts(3));
+  const { store } = await nodes.start(1);
+  await nodes.start(2);
+  // The others hear that node 3 knows everything but users.
+  const asked = [...nodes.running.values()].map(({ node: { requests } }) => {
+    const request = requests.request.bind(requests);
+    return vi
+      .spyOn(requests, "request")
+      .mockImplementation(async (to, kind, ...rest) =>
+        to === 3 && kind === RequestKind.PREPARE_VERSION ? Uint8Array.of(1) : request(to, kind, ...rest),
+      );
+  });
+  await nodes.start(3);
+  await capable(store);
+  const add = () => store.users.change({ kind: "addUser", user: "ann", password: "ann" }).then(() => "", String);
+  await expect.poll(add).toContain("node 3 runs an older release, which does not understand this request: upgrade it");
+  await nodes.stop(3);
+  for (const spy of asked) spy.mockRestore();
+  await expect.poll(add).toContain("node 3 does not say which requests it understands");
+  await nodes.start(3);
+  await expect.poll(add).toBe("");
 });
