@@ -97,7 +97,7 @@ export function isLimited(bytes: Uint8Array): boolean {
 }
 
 /**
- * Whether a command uses comparisons that the first release lacks. It is refused until the log says that all members
+ * Whether a command uses comparisons that boards lack. It is refused until the log says that all members
  * understand requests (request.ts).
  */
 export function isLater(command: KvCommand): boolean {

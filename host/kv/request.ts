@@ -1,5 +1,5 @@
 /**
- * Requests to the store that go through the log, besides the commands of the first release (command.ts): everything
+ * Requests to the store that go through the log, besides the commands (command.ts): everything
  * that revisions made possible. Little-endian: the byte 3, a kind byte, the request id as a u32 node and a u64
  * number, and then by kind the fields in the order in which they are declared here. Lists have a u32 length, and so
  * have keys and values. Before an optional field, a byte says whether it is present.

@@ -1,5 +1,5 @@
 /**
- * The key-value store. The log contains two kinds of commands: those of the first release (command.ts), which know
+ * The key-value store. The log contains two kinds of entries: commands (command.ts), which know
  * keys, values and the index of the entry that last set a key; and requests (request.ts), which know revisions,
  * ranges and leases. Both use the same keys.
  *
@@ -266,7 +266,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
       if (!(error instanceof KvCommandError)) throw error;
       return { kind: "rejected", index, reason: error.message };
     }
-    // As in the first release, and on boards.
+    // As on boards, and in a log below cluster version 1.
     if (isLater(command) && !this.#space.counts) return { kind: "rejected", index, reason: UNKNOWN_COMPARISON };
     const revision = this.#space.history.revision + 1;
     switch (command.kind) {

@@ -65,8 +65,8 @@ export async function respond(
   hasTime: () => boolean,
 ): Promise<Uint8Array> {
   const request = decodeJson<Request & { readonly wanted?: number }>(bytes);
-  const { edition } = snapshots;
   if (request.get === "inventory") {
+    const { edition } = snapshots;
     const inventory = await holdings.inventory();
     return encodeJson({ ...inventory, snapshots: inventory.snapshots.map((snapshot) => ({ ...snapshot, edition })) });
   }
@@ -86,7 +86,7 @@ export async function respond(
     // The next request begins at the chunk that has failed.
     if (chunks.length === 0) throw error;
   }
-  if (request.get === "snapshot" && !snapshots.isUnchanged(request.index, request.edition ?? edition))
+  if (request.get === "snapshot" && !snapshots.isUnchanged(request.index, request.edition))
     throw new Error(`snapshot ${request.index} was replaced`);
   return concat(chunks);
 }

@@ -266,7 +266,7 @@ export class StartupRepair {
 
 /** Whether a lost configuration may have named other members. */
 function mayHidePeers({ log, own }: Salvaged, cause: DamageError): boolean {
-  // No file names the last configuration in a log of an earlier release. Its only member must still refuse to start.
+  // A log may lack the record of its last configuration. Its only member must still refuse to start.
   const isUnrecorded = log.lastConfiguration === undefined && (log.spans.length > 0 || cause.offset !== undefined);
   return own.mayHideConfiguration === true && !isUnrecorded;
 }

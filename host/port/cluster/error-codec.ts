@@ -2,7 +2,7 @@
  * The form of a {@link ClusterError} between nodes. A node asks for it with `Accept`, unless it only relays a client's request and
  * its response. The body is `{code, message, definite, limit?}`.
  *
- * Releases without this form never ask for it, and ignore the header. Their errors are read by {@link decodeLegacy}.
+ * The error of a relayed request has the client's form, which {@link decodeRelayed} reads.
  */
 
 import * as v from "#included/valibot";
@@ -22,7 +22,7 @@ const errorSchema = v.object({
   definite: v.boolean(),
   limit: v.optional(v.number()),
 });
-const legacySchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
+const relayedSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
 
 /** Encodes an error for another node. The status and the headers tell its leader router whether to retry. */
 export function encodeError(
@@ -38,7 +38,7 @@ export function encodeError(
 export function decodeError(response: MemberResponse): ClusterError {
   try {
     const json: unknown = JSON.parse(response.body.toString());
-    if (response.headers["content-type"] !== CLUSTER_ERROR_TYPE) return decodeLegacy(json, response);
+    if (response.headers["content-type"] !== CLUSTER_ERROR_TYPE) return decodeRelayed(json, response);
     const { code, definite, limit, message } = v.parse(errorSchema, json);
     return new ClusterError(code, message, definite, limit);
   } catch {
@@ -47,8 +47,8 @@ export function decodeError(response: MemberResponse): ClusterError {
   }
 }
 
-function decodeLegacy(json: unknown, { headers, status }: MemberResponse): ClusterError {
-  return fromHttp({ ...v.parse(legacySchema, json), headers, status });
+function decodeRelayed(json: unknown, { headers, status }: MemberResponse): ClusterError {
+  return fromHttp({ ...v.parse(relayedSchema, json), headers, status });
 }
 
 /** Converts an error of the HTTP layer, such as a denied login, for the node that sent the request. */

@@ -15,9 +15,7 @@ import type { MemberRuntime } from "../../member/runtime.js";
 import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
-import { UpgradeNeededError } from "../errors.js";
-import { ClusterVersion } from "../state/cluster-version.js";
-import { EntryKind, encodeEntry, hasCaller, kindOfEntry, setSession } from "../state/entry.js";
+import { EntryKind, encodeEntry, kindOfEntry, setSession } from "../state/entry.js";
 import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { Versions } from "../state/versions.js";
@@ -312,19 +310,12 @@ export class Submitter implements SessionClient {
   /** Parks or rejects a command that not all members can apply. The session shows that this member's view of them is recent. */
   #isSupported(pending: Pending): boolean {
     const { versions } = this.#options;
-    const kind = kindOfEntry(pending.entry);
-    const needs = checkRelease(pending.entry, versions.clusterVersion);
-    if (needs !== undefined) {
-      const message = `${needs} or later on all members: upgrade and start the others, or remove them`;
-      this.#settle(pending, { error: new UpgradeNeededError(message) });
-    } else if (kind === EntryKind.CLIENT_SESSION || versions.hasCommand(pending.name)) return true;
-    else {
-      const failure = this.#options.activationFailure();
-      if (failure === undefined && pending.mayPark) {
-        this.#vacate(pending);
-        this.#parked.add(pending);
-      } else this.#refuse(pending, failure);
-    }
+    if (kindOfEntry(pending.entry) === EntryKind.CLIENT_SESSION || versions.hasCommand(pending.name)) return true;
+    const failure = this.#options.activationFailure();
+    if (failure === undefined && pending.mayPark) {
+      this.#vacate(pending);
+      this.#parked.add(pending);
+    } else this.#refuse(pending, failure);
     return false;
   }
 
@@ -390,13 +381,4 @@ export class Submitter implements SessionClient {
     }
     if (this.#head === this.#end) this.#onIdle?.();
   }
-}
-
-/** Says which release an entry needs, if the cluster's version is older; otherwise undefined. */
-function checkRelease(entry: Uint8Array, clusterVersion: number): string | undefined {
-  if (clusterVersion >= ClusterVersion.CALLERS) return undefined;
-  if (hasCaller(entry)) return "a command with a caller needs metalraft 0.4.0";
-  const kind = kindOfEntry(entry);
-  if (kind === EntryKind.COMMAND || clusterVersion >= ClusterVersion.KEYS) return undefined;
-  return `a command ${kind === EntryKind.KEYED_COMMAND ? "with a key" : "of a client"} needs metalraft 0.3.0`;
 }

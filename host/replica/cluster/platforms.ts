@@ -34,7 +34,7 @@ export class Platforms {
 
   constructor(private readonly context: ProgramContext) {}
 
-  /** Notes the platform in a peer's status. Releases before 0.6.0 tell none. */
+  /** Notes the platform in a peer's status. */
   learn(peer: NodeId, { platform }: { readonly platform?: MemberPlatform | undefined }): void {
     this.#earlier = this.#describe() || this.#earlier;
     if (platform !== undefined) this.#latest.set(peer, platform);

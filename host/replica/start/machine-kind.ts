@@ -3,7 +3,7 @@
  * its own commands, and then write snapshots that the owner cannot load. The first of these that exists shows the kind:
  *
  *   the newest intact snapshot   has a plain state, or a store's
- *   the record                   notes the kind, except in a directory of a release up to 1.3.0 without a snapshot
+ *   the record                   notes the kind; a stored record may lack it until the first snapshot
  *   machine/state.db             is SQLite's. Any other file in machine/ may be the application's own
  */
 

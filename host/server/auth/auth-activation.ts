@@ -92,7 +92,7 @@ export class AuthActivation {
   }
 
   /**
-   * Makes the records that a leader of an earlier release has left out. Call it on the leader, before it raises the cluster version.
+   * Makes the records that are missing in a cluster below version 4. Call it on the leader, before it raises the cluster version.
    * @throws if that fails
    */
   async completeRecords(): Promise<void> {

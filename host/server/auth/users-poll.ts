@@ -5,7 +5,7 @@
  * That holds only among the same voters. So a member counts only if its latest configuration has the voters of the node that asks. No later
  * configuration can be committed without one of such a majority. Half of the voters would not do: a change of one member can pass them by.
  *
- * Leaders of earlier releases turned users on without records. So a member counts only once its cluster has an identity. By then, all
+ * Below cluster version 4, a stored log may have users without records. So a member counts only once its cluster has an identity. By then, all
  * leaders make records, and the missing ones have been made.
  */
 

@@ -23,7 +23,7 @@ export interface RestoreTarget {
 export interface Restored extends SnapshotInfo {
   /** Whether users have to log in. */
   readonly hasUsers: boolean;
-  /** The store's revision. Undefined for a backup of the first release, which has no revisions. */
+  /** The store's revision. Undefined for a backup in state format 1, which has no revisions. */
   readonly revision: number | undefined;
 }
 

@@ -21,7 +21,7 @@ const id = v.pipe(
   v.regex(/^0x[0-9a-f]{16}$/),
   v.transform((text) => BigInt(text)),
 );
-/** The schema of a pod's status. Earlier releases report no identity, nor whether they are still reading the log. */
+/** The schema of a pod's status. */
 const statusSchema = v.object({
   id: v.optional(v.number()),
   cluster: id,

@@ -36,7 +36,7 @@ export interface PodVolumeOptions {
   readonly fileSystem: FileSystem;
   /** Deletes a file, or a directory with its contents. */
   readonly deleteTree: (path: string) => Promise<void>;
-  /** When a directory was created. Earlier releases marked no former nodes, and ran the newest one. */
+  /** When a directory was created. On a volume whose former nodes have no mark, the newest one runs. */
   readonly createdAt?: (directory: string) => number;
 }
 

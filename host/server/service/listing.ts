@@ -1,4 +1,4 @@
-/** The request by which a server asks a peer whether it is still a member. It uses HTTP, as earlier releases do. */
+/** The request by which a server asks a peer whether it is still a member. It travels over HTTP. */
 
 import * as v from "#included/valibot";
 import type { Listing } from "../../member/removal-monitor.js";

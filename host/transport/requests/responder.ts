@@ -47,7 +47,7 @@ export class Responder {
     const key = `${packet.peer}/${packet.requestId}`;
     const context = this.#contexts.get(key);
     if (packet.type === PacketType.FETCH_RESPONSE) {
-      // Release 1.4.0 sends an empty fetch after a repeated probe.
+      // A requester may send an empty fetch after a repeated probe.
       if (context?.response === undefined || packet.total === 0) return;
       if (packet.offset < context.response.payload.length) this.#serve(context, context.response, packet.offset);
       else this.#end(context);

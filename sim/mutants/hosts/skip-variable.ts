@@ -37,7 +37,7 @@ const ROWS: readonly (readonly [name: string, rule: string, title: string, file:
     "host/replica/state/deduplication.ts", "known === undefined && isOff", "false"],
   ["forgets-a-key", "An earlier key keeps its result while its command is off.", "while its bundle is active, also",
     "host/replica/state/deduplication.ts", "known === undefined && isOff", "isOff"],
-  ["keeps-the-old-record", "Release 0.6.0 refuses a record with a rule.", "would refuse",
+  ["keeps-the-old-record", "A record with a rule has format 3.", "would refuse",
     "host/member/directory/record.ts", "facts.skipRules !== undefined", "false"],
   ["keeps-the-old-snapshot", "A snapshot with a rule has a format of its own.", "would refuse",
     INTERPRETER, "Math.max(clusterVersion, SNAPSHOT_WITH_RULES)", "clusterVersion"],

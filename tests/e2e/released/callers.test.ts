@@ -6,9 +6,11 @@
 import { cpSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import * as v from "valibot";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { defineMachine, KeyReusedError, MemoryNetwork, startReplica, UpgradeNeededError } from "../../../host/index.js";
-import { ignorePauses } from "../../support/clocks.js";
+import { expect, it, onTestFinished } from "vitest";
+import { defineMachine, KeyReusedError, MemoryNetwork, startReplica } from "../../../host/index.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import { NEWEST_CLUSTER_VERSION } from "../../../host/replica/state/cluster-version.js";
+import { ignorePauses, until } from "../../support/clocks.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 
 /** The machine that wrote them had no `caller`. */
@@ -26,7 +28,7 @@ const coupons = defineMachine({
 });
 const SPRING = { code: "SPRING" };
 
-it("a cluster of 0.3.0 opens with its keys, and takes callers once all members run this release", async () => {
+it("a cluster of 0.3.0 opens with its keys, takes callers, and reaches the newest cluster version", async () => {
   ignorePauses();
   const [data, network] = [temporaryDirectory(), new MemoryNetwork()];
   cpSync(fileURLToPath(new URL("0.3.0/coupons", import.meta.url)), data, { recursive: true });
@@ -39,10 +41,11 @@ it("a cluster of 0.3.0 opens with its keys, and takes callers once all members r
   const [{ commands }] = await Promise.all([start(1), start(2)]);
   expect(await commands.redeem(SPRING, { key: "plain" })).toBe(2);
   await expect(commands.redeem({ code: "WINTER" }, { key: "refused" })).rejects.toMatchObject({ code: "WINTER" });
-  await expect(commands.redeem(SPRING, { caller: "ada" })).rejects.toThrow(UpgradeNeededError);
+  expect(await commands.redeem(SPRING, { caller: "ada" })).toBe(3);
 
   const last = await start(3);
-  expect(await vi.waitFor(() => commands.redeem(SPRING, { caller: "ada" }), { timeout: 60_000 })).toBe(3);
+  const { versions } = (last as unknown as RunningReplica).operations["context"].interpreter;
+  await until(() => versions.clusterVersion === NEWEST_CLUSTER_VERSION);
   expect(await commands.redeem(SPRING, { key: "quoted" })).toBe(1);
   await expect(commands.redeem(SPRING, { key: "plain", caller: "ada" })).rejects.toThrow(KeyReusedError);
   expect(await last.queries.buyers()).toEqual(["anybody", "anybody", "ada"]);

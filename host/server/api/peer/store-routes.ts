@@ -115,7 +115,6 @@ async function take(
 function checkRequest(body: Uint8Array): void {
   try {
     const { asked } = decodeRequest(unguarded(body).entry);
-    // A former leader of an older release forwards its own.
     if (asked.kind === "expire") throw badRequest("only the leader decides that a lease has expired");
   } catch (error) {
     if (error instanceof StoreRequestError)

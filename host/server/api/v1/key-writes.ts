@@ -88,7 +88,7 @@ export class KeyWrites {
   ): Promise<BufferedResponse> {
     const asked = conditional(operation, compare);
     const done = await this.#run(context, asked, {
-      // It is forwarded as a transaction, too: an older release would ignore the preconditions.
+      // It is forwarded as a transaction, too, which carries the preconditions.
       method: "POST",
       target: TRANSACTION_PATH,
       get body() {

@@ -1,5 +1,5 @@
 /**
- * Transactions in JSON that do more than those of the first release (txn-json.ts): they have an "else", read, set keys
+ * Transactions in JSON that do more than those in the command format (txn-json.ts): they have an "else", read, set keys
  * that expire, and compare revisions.
  *
  *   {"compare": [{"key": "a", "revision": 17}],

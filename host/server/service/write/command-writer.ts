@@ -1,5 +1,5 @@
 /**
- * Writes in the command format (kv/command.ts), which the first release and boards understand, and which can carry an idempotency key.
+ * Writes in the command format (kv/command.ts), which boards understand too, and which can carry an idempotency key.
  * The client's request is forwarded as it is. The leader authorizes and encodes it, so a witness and a leader of any release can take part.
  */
 

@@ -2,8 +2,6 @@
  * The file that says who owns a directory: `lock.<process id>.<start time>.<boot id>`, and `-<thread>` if a worker
  * thread does. Its contents, in JSON, add what distinguishes containers. The owner updates its modification time every
  * second (lease.ts).
- *
- * Earlier versions left the file empty and never touched it again. They still look for this name.
  */
 
 import * as fs from "node:fs";
@@ -11,10 +9,9 @@ import { removeTree } from "../../../base/file-tree.js";
 import { codeOf } from "../../../base/fs-errors.js";
 import { type ProcessIdentity, UNKNOWN } from "./process.js";
 
-/** The name of a lock file. Earlier versions take the last part, the thread, for part of the boot id. */
+/** The name of a lock file. */
 const NAME = /^lock\.(\d+)\.(\d+)\.([0-9a-f-]{36}|[0-9a-f-]+?)(?:-([0-9a-f]+))?$/;
-/** An empty file is treated as one of an earlier version only after this many ms, because it may just be being
- * written. */
+/** An empty file counts as left behind only after this many ms, because its owner may just be writing it. */
 const WRITTEN_WITHIN_MS = 2000;
 
 /** A lock file as it was found. */
@@ -69,7 +66,7 @@ export function findLocks(directory: string): FoundLock[] {
     if (found === undefined) return [];
     const { changed, contents, file, inode } = found;
     const told = parseContents(contents);
-    const sign = told === undefined ? `${newestChange(directory)}` : `${inode} ${changed}`;
+    const sign = `${inode} ${changed}`;
     const process = { pid: Number(pid), startTime, bootId, thread: Number.parseInt(thread, 16) };
     const owner = { ...process, host: UNKNOWN, namespace: UNKNOWN, ...told };
     const age = Date.now() - changed;
@@ -106,14 +103,4 @@ function parseContents(contents: string): Pick<ProcessIdentity, "host" | "namesp
   } catch {
     return undefined;
   }
-}
-
-/**
- * The latest change of anything in the directory: the only sign of activity that an owner of an earlier version gives.
- */
-function newestChange(directory: string): number {
-  const times = fs.readdirSync(directory).map((name) => {
-    return fs.statSync(`${directory}/${name}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  });
-  return Math.max(...times);
 }
