@@ -324,8 +324,6 @@ export class Server {
       },
       snapshot: { entries: tuning.snapshotEntries, bytes: tuning.snapshotBytes },
       proposalTimeout: tuning.requestTimeout,
-      // By then the core has given up, or the next leader has been elected.
-      transferTimeout: 2 * tuning.electionTimeout,
       // Many parts react to a new leader: they get a tick of their own.
       onLeader: (leader, term) => runtime.nextTurn(() => this.#leaderChanged(leader, term)),
       onConfiguration: (configuration) => {
