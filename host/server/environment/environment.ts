@@ -66,7 +66,7 @@ export interface PeerNetwork {
   /** Calls the HTTP API of other members. */
   readonly memberClient: MemberClient;
   stats(): TransportStats;
-  /** Whether a peer may be up and yet never respond to peer requests: a board, or an older release. */
+  /** Whether a peer may be up and yet never respond to peer requests: a board. */
   readonly mayBeMute?: (peer: NodeId) => boolean;
   /** The last measured round trip to a member, in ms. */
   readonly roundTrip?: (peer: NodeId) => number | undefined;

@@ -47,7 +47,6 @@ function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): Pe
     transport,
     memberClient: new HttpMemberClient(credentials, (name) => transport.seenAt(name)),
     stats: () => transport.stats,
-    mayBeMute: (peer) => transport.isUnidentified(peer),
     roundTrip: (peer) => transport.roundTripTo(peer),
   };
 }

@@ -128,11 +128,6 @@ export class Connection implements Ranked {
     return this.#peer?.incarnation ?? 0n;
   }
 
-  /** Whether the peer's hello had the identity of its cluster. */
-  get isIdentified(): boolean {
-    return this.#peer?.clusterIdentity !== undefined;
-  }
-
   /** Whether the peer may already know this connection and keep it. */
   get saidHello(): boolean {
     return this.#ownNumber > 0n;

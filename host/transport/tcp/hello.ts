@@ -12,8 +12,8 @@
  *
  * Incarnation and number decide the order of the connections between two nodes (tie-break.ts).
  *
- * A node sends version 4 once it knows the identity, and accepts both versions. A cluster gets its identity after the last member is
- * upgraded. So releases that know only version 3 are members until then, and are refused afterwards.
+ * A node sends version 4 once it knows the identity, and accepts both versions. The members of a new cluster, and a node
+ * that joins, do not know it yet.
  */
 
 import type { NodeId } from "../../traits/transport.js";
@@ -26,7 +26,7 @@ export const PROTOCOL_VERSION = 3;
 /** The longest hello payload that is read. It leaves room for later versions, which can then at least state their
  * version. */
 export const MAX_HELLO_BYTES = 64;
-/** The number of a hello that only asks for the peer's. It opens no connection, so it replaces none. Release 0.2.0 opens one. */
+/** The number of a hello that only asks for the peer's. It opens no connection, so it replaces none. */
 export const PROBE_NUMBER = 0n;
 
 /** The version of a hello with the identity of the cluster. Everything after the hello is as in version 3. */

@@ -76,10 +76,6 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     return this.#active !== undefined;
   }
 
-  get isUnidentified(): boolean {
-    return this.#active?.isIdentified === false;
-  }
-
   /** The IP address of the peer, if it is connected and was added with this host. */
   seenAt(host: string): string | undefined {
     return this.#address?.host === host ? this.#active?.peerIp : undefined;

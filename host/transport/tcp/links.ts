@@ -30,10 +30,6 @@ export class Links implements ConnectionGreeter {
     return [...this.#links.values()].filter((link) => link.isConnected).map(({ peer }) => peer);
   }
 
-  isUnidentified(peer: NodeId): boolean {
-    return this.#links.get(peer)?.isUnidentified === true;
-  }
-
   roundTripTo(peer: NodeId): number | undefined {
     return this.#links.get(peer)?.roundTrip;
   }

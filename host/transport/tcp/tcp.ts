@@ -169,14 +169,6 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Whether a peer is connected and its hello had no identity, like those of releases without peer requests.
-   * @internal
-   */
-  isUnidentified(peer: NodeId): boolean {
-    return this.#links.isUnidentified(peer);
-  }
-
-  /**
    * The ms that the last ping took to a peer and back, including the queue before it. There is one a second. Undefined
    * before the first.
    */

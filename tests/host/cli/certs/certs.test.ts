@@ -15,7 +15,7 @@ async function certs({ directory }: TestAuthority, ...args: readonly string[]): 
   const command = certsCommand()
     .exitOverride()
     .configureOutput({ writeErr: () => undefined });
-  await command.parseAsync(["--folder", directory, ...args], { from: "user" });
+  await command.parseAsync(["--directory", directory, ...args], { from: "user" });
 }
 
 const certificateIn = (file: string) => new X509Certificate(readFileSync(file));
