@@ -5,6 +5,8 @@ x-node: &node
   build: { context: ../.., dockerfile: host/deploy/Dockerfile }
   # Without --allowed-hosts, a web page could reach the published ports under a name of its own.
   command: [pod, --cluster, demo, --data, /data, --host, "metalraft-{n}", --replicas, "3", --allowed-hosts, localhost]
+  # Without TLS, every container on this network may do everything. docs/guide/security.md shows how to close it.
+  environment: { METALRAFT_INSECURE: "true" }
   read_only: true
   stop_grace_period: 60s
   restart: on-failure

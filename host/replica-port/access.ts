@@ -4,7 +4,8 @@ import { createHash, timingSafeEqual } from "node:crypto";
 import { HttpError, notLoggedIn } from "../http/http-error.js";
 import type { HttpRequest } from "../http/message.js";
 import type { Caller } from "../port/net/caller.js";
-import { foreignHostOf, isLoopbackHost } from "../port/net/host-check.js";
+import { foreignHostOf } from "../port/net/host-check.js";
+import { isExposed } from "../transport/exposure.js";
 import type { PemInput } from "../transport/tls/pem-input.js";
 import { listenAddress, type ServeReplicaOptions, tokensOf } from "./options.js";
 
@@ -26,7 +27,7 @@ export class AccessPolicy {
 
   constructor(private readonly options: ServeReplicaOptions<PemInput>) {
     this.#host = listenAddress(options.listen).host;
-    this.#isLoopback = isLoopbackHost(this.#host);
+    this.#isLoopback = !isExposed(this.#host);
     this.#adminTokens = options.adminToken === undefined ? [] : [digestOf(options.adminToken)];
     this.#callTokens = [...tokensOf(options).map(digestOf), ...this.#adminTokens];
   }

@@ -4,9 +4,10 @@ import { expectObject, expectText, expectWhole, kindOf } from "../base/checks.js
 import { checkToken } from "../client/headers.js";
 import { type Authorize, checkHandlerOptions } from "../handler/options.js";
 import { expectKnownFields } from "../machine/machine.js";
-import { checkHostPattern, isLoopbackHost } from "../port/net/host-check.js";
+import { checkHostPattern } from "../port/net/host-check.js";
 import type { ReplicaOptions } from "../replica/start/start.js";
 import { parseAddress, type SocketAddress } from "../transport/address.js";
+import { expectProtected, isExposed } from "../transport/exposure.js";
 import type { PemInput } from "../transport/tls/pem-input.js";
 
 /**
@@ -21,6 +22,11 @@ export interface ServeReplicaOptions<Pem extends PemInput = string> {
    * "root" have admin rights.
    */
   readonly tls?: ReplicaOptions<Pem>["tls"];
+  /**
+   * Allows `token`, `adminToken` and `authorize` beyond loopback without TLS, as behind a proxy that encrypts. Default:
+   * the variable METALRAFT_INSECURE.
+   */
+  readonly insecure?: boolean | undefined;
   /** With false, the port has no routes for administration. It still has the probes and metrics. */
   readonly admin?: boolean | undefined;
   /** The bearer token for the admin routes. On a non-loopback address, they require this or a certificate. */
@@ -50,6 +56,7 @@ export interface ServeReplicaOptions<Pem extends PemInput = string> {
 const OPTIONS = Object.keys({
   listen: 0,
   tls: 0,
+  insecure: 0,
   admin: 0,
   adminToken: 0,
   calls: 0,
@@ -93,10 +100,19 @@ export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known:
   checkHandlerOptions({ ...options, calls: calls === false ? [] : calls }, known);
   if (calls === false && authorize !== undefined)
     throw new TypeError("authorize decides only calls, and none are served: give calls too");
-  if (calls !== false && (token ?? tls ?? authorize) === undefined && !isLoopbackHost(listenAddress(listen).host)) {
+  if (calls !== false && (token ?? tls ?? authorize) === undefined && isExposed(listenAddress(listen).host)) {
     const hint = "give token or tls or authorize, or listen on 127.0.0.1";
     throw new TypeError(`calls on ${listen} would be open to the network: ${hint}`);
   }
+}
+
+/** @throws {TransportError} if credentials and data would cross the network in plain text */
+export function checkExposure(options: ServeReplicaOptions<PemInput>): void {
+  const { adminToken, authorize, insecure, listen, tls, token } = options;
+  // Without credentials, a port beyond loopback serves only probes and metrics.
+  if ((adminToken ?? authorize ?? token) === undefined) return;
+  const remedy = "give tls to serveReplica";
+  expectProtected(listenAddress(listen), { isProtected: tls !== undefined, insecure, remedy });
 }
 
 export function tokensOf({ token = [] }: ServeReplicaOptions<PemInput>): readonly string[] {

@@ -24,7 +24,7 @@ import type { CredentialSource } from "../transport/tls/credentials.js";
 import type { PemInput } from "../transport/tls/pem-input.js";
 import { AccessPolicy, forbidden } from "./access.js";
 import { observeCertificates } from "./metrics.js";
-import { checkCallSettings, checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
+import { checkCallSettings, checkExposure, checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
 
 /** The HTTP methods that appear by name in metrics. A client may send any other. */
 const KNOWN_METHODS = ["GET", "HEAD", "POST", "OPTIONS"];
@@ -70,6 +70,7 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
   const { calls, id } = target;
   checkOptions(options);
   checkCallSettings(options, [...calls.commandNames, ...calls.queryNames]);
+  checkExposure(options);
   const address = listenAddress(options.listen);
   const tls = portTlsOf(options.tls, id, "HTTP", calls);
   const credentials = tls?.credentials;

@@ -50,6 +50,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly hostName?: string | undefined;
   /** The TLS files, and whether clients may connect without a certificate. Undefined without TLS. */
   readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
+  /** Whether the node may listen beyond loopback without TLS or a key (transport/exposure.ts). */
+  readonly insecure?: boolean | undefined;
   /** For a cluster with boards, over UDP; undefined for a cluster of servers. */
   readonly boards?: BoardPlan | undefined;
   /** Overrides of the core's memory plan. */

@@ -194,6 +194,7 @@ function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, l
     const pathOf = (given: string) => (isPem(given) ? "(given as PEM text)" : resolve(given));
     start.tls = { ca: pathOf(ca), cert: pathOf(cert), key: pathOf(key), anonymousClients };
   }
+  if (config.insecure === true) start.insecure = true;
   if (metrics !== undefined) start.metrics = format(metrics);
   if (otlp !== undefined) start.otlp = otlp;
   if (datagrams?.keyFile !== undefined) start.datagramKey = resolve(datagrams.keyFile);

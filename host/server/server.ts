@@ -16,6 +16,7 @@ import { callerHeaders } from "../port/net/caller.js";
 import type { LocalRequest, LocalResponse } from "../port/net/http/in-process.js";
 import { RateLimiter } from "../port/net/rate-limiter.js";
 import { isFinal, NO_IDENTITY } from "../transport/cluster-identity.js";
+import { expectProtected, TLS_REMEDY } from "../transport/exposure.js";
 import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
@@ -30,7 +31,6 @@ import { viaMemberClient } from "./environment/admin-transport.js";
 import type { PeerNetwork, ServerEnvironment } from "./environment/environment.js";
 import { HttpServer } from "./http-server.js";
 import { memberInfo } from "./lifecycle/cluster-spec.js";
-import { warnOfExposure } from "./lifecycle/exposure.js";
 import { Joining } from "./lifecycle/joining.js";
 import { createMonitors, type Monitor } from "./lifecycle/monitors.js";
 import { MovedMembers } from "./lifecycle/moved.js";
@@ -67,7 +67,9 @@ export class Server {
   #fail: (error: Error) => void = () => undefined;
 
   constructor(config: ServerConfig, environment: ServerEnvironment = SYSTEM_ENVIRONMENT) {
-    const { id, log, tls, tracing } = config;
+    const { id, insecure, log, tls, tracing } = config;
+    if (environment.hasSockets)
+      expectProtected(config.http, { isProtected: tls !== undefined, insecure, remedy: TLS_REMEDY });
     this.#config = config;
     this.#environment = environment;
     const kind = clusterKindOf(config.boards, environment.runtime);
@@ -199,7 +201,6 @@ export class Server {
     const { hasSockets, runtime } = this.#environment;
     try {
       const initial = await this.#persistence.verify(() => this.node.countRepair());
-      warnOfExposure(this.#config, this.credentials !== undefined);
       // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
       await this.node.start();
@@ -243,13 +244,14 @@ export class Server {
   }
 
   #openNetwork(): PeerNetwork {
-    const { cluster, id, listen } = this.#config;
+    const { cluster, id, insecure, listen } = this.#config;
     return this.#environment.openNetwork({
       id,
       cluster,
       identity: () => this.identity,
       listen,
       credentials: this.credentials,
+      insecure,
       datagrams: this.#kind.datagrams,
       boardIdentity: { node: () => this.node, store: this.#persistence.record, runtime: this.#environment.runtime },
       addressOf: this.#moved.addressOf,

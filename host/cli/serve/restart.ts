@@ -4,18 +4,17 @@ import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
-import type { TlsFlags } from "../flags/tls-flags.js";
+import type { NodeTlsFlags } from "../flags/tls-flags.js";
 import type { TracingFlags } from "../flags/tracing-flags.js";
 import { UsageError } from "../process/output.js";
 import type { TransportFlags } from "./serve-boards.js";
 import { planServe, type ServeAddressFlags, type ServePlan } from "./serve-plan.js";
 
 /** The flags that may be left out if the data directory records them. */
-export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, TracingFlags, MetricsFlags {
+export interface IdentityFlags extends Partial<TransportFlags>, NodeTlsFlags, TracingFlags, MetricsFlags {
   readonly data: string;
   readonly id?: number;
   readonly cluster?: bigint;
-  readonly anonymousClients?: boolean;
 }
 
 /**
@@ -38,11 +37,13 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
   const store = storeBytes ?? before?.storeBytes;
   const probes = metrics === undefined ? said?.start?.metrics : undefined;
   const traces = otlp === undefined ? said?.start?.otlp : undefined;
+  const { insecure = said?.start?.insecure } = flags;
   return {
     id: id ?? said?.id ?? 0,
     cluster: cluster ?? BigInt(said?.cluster ?? 0),
     transport: transport ?? said?.transport ?? "tcp",
     ...tlsAgain(flags, said?.start?.tls),
+    ...(insecure === undefined ? {} : { insecure }),
     ...(datagram === undefined ? {} : { maxDatagram: datagram }),
     ...(store === undefined ? {} : { storeBytes: store }),
     ...(sealedWith === undefined ? {} : { datagramKey: sealedWith }),

@@ -9,7 +9,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import { holderOf } from "../certs/certs-directory.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
 import type { NodeFlags } from "../flags/node-flags.js";
-import { credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
+import { credentialFiles, type NodeTlsFlags } from "../flags/tls-flags.js";
 import { openTracing } from "../flags/tracing-flags.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { openLog } from "./log.js";
@@ -73,7 +73,7 @@ export interface Companion {
 /** The flags of `serve` or `pod`, and the node that they describe. */
 export interface ServedOptions
   extends NodeFlags,
-    TlsFlags,
+    NodeTlsFlags,
     MetricsFlags,
     Pick<
       ServerConfig,
@@ -82,7 +82,6 @@ export interface ServedOptions
   readonly data: string;
   readonly listen: SocketAddress;
   readonly join: readonly SocketAddress[];
-  readonly anonymousClients?: boolean;
   /** Whether the flags would found a cluster of one on an empty directory. */
   readonly foundsAlone?: boolean;
 }
@@ -107,6 +106,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     http,
     metrics: metrics === false ? undefined : metrics,
     tls: files && { ...files, anonymousClients },
+    insecure: options.insecure,
     boards,
     explorer,
     allowedHosts: options.allowedHosts,

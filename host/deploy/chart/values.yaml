@@ -82,6 +82,9 @@ tls:
   # Clients need no certificate. For a cluster whose users log in with passwords.
   anonymousClients: false
 
+# Allows the nodes to run without TLS. Every pod that reaches them can then read and change everything.
+insecure: false
+
 # If authentication is enabled: a Secret with the `username` and `password` of a user who has the root role. Membership
 # changes and backups use it.
 auth:

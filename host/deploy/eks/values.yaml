@@ -3,6 +3,10 @@
 image:
   repository: 111122223333.dkr.ecr.eu-central-1.amazonaws.com/metalraft
 
+# The Secret with the nodes' certificate.
+tls:
+  secret: demo-tls
+
 storage:
   # From storage-class.yaml.
   className: metalraft-gp3

@@ -35,6 +35,8 @@ const startSchema = v.object({
   join: v.array(v.string()),
   /** The node's TLS settings; left out without TLS. */
   tls: v.optional(v.object({ ca: v.string(), cert: v.string(), key: v.string(), anonymousClients: v.boolean() })),
+  /** Whether the operator has allowed ports beyond loopback without TLS. */
+  insecure: v.optional(v.boolean()),
   /** The port for metrics and health alone; left out if there is none. */
   metrics: v.optional(v.string()),
   /** Where OpenTelemetry traces go; left out if none are sent. */

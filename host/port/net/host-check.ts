@@ -5,11 +5,11 @@
 
 import { isIP } from "node:net";
 import { HttpError, unavailable } from "../../http/http-error.js";
+import { isExposed } from "../../transport/exposure.js";
 import { VERSION_PATH } from "./http/forwarded-paths.js";
 
 /** The paths exempt from the host check. They reveal no data, and a joining node does not know its own name yet. */
 const OPEN_PATHS = ["/healthz", "/livez", "/readyz", VERSION_PATH];
-const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/i;
 const PATTERN = /^(\*|(\*\.)?\w[\w.-]*)$/;
 
 export interface HostCheckOptions {
@@ -52,17 +52,13 @@ export function foreignHostOf(
   { allowed = [], listen, memberHosts }: Omit<HostCheckOptions, "isProtected">,
   header: string | undefined,
 ): string | undefined {
-  if (header === undefined || (allowed.length === 0 && !isLoopbackHost(listen))) return undefined;
+  if (header === undefined || (allowed.length === 0 && isExposed(listen))) return undefined;
   const name = header.toLowerCase().replace(/\.?(:\d*)?$/, "");
   // Public name servers answer for neither an address, nor a name without a dot, nor one under .localhost.
   if (isIP(name) !== 0 || name.startsWith("[") || !name.includes(".") || name.endsWith(".localhost")) return undefined;
   return [...allowed, listen, ...memberHosts()].some((pattern) => matches(pattern.toLowerCase(), name))
     ? undefined
     : name;
-}
-
-export function isLoopbackHost(host: string): boolean {
-  return LOOPBACK.test(host);
 }
 
 function matches(pattern: string, name: string): boolean {

@@ -1,8 +1,8 @@
 /** Finds settings with which a member starts, but cannot do its part in a cluster. Tests use such settings, so these are only warnings. */
 
-import { isExposed } from "../../member/notices.js";
 import type { NodeId } from "../../traits/transport.js";
 import { parseAddress } from "../../transport/address.js";
+import { isExposed } from "../../transport/exposure.js";
 import type { Names } from "../../transport/names.js";
 import type { Member } from "../cluster/membership.js";
 import type { KnownNotice } from "../notices.js";

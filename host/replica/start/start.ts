@@ -72,6 +72,11 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly listen?: string | undefined;
   /** TLS between the members: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
   readonly tls?: string | CredentialFiles<Pem> | CredentialSource | undefined;
+  /**
+   * Allows listening beyond loopback without TLS. Anyone who reaches the port can then join, and read and change
+   * everything. Default: the variable METALRAFT_INSECURE.
+   */
+  readonly insecure?: boolean | undefined;
   /** Connects replicas within one process, instead of over TCP. Their addresses can then be any unique strings. */
   readonly network?: MemoryNetwork | undefined;
   /** Creates a custom transport to use instead of TCP. */
@@ -148,6 +153,7 @@ const OPTIONS = Object.keys({
   address: 0,
   listen: 0,
   tls: 0,
+  insecure: 0,
   network: 0,
   transport: 0,
   onNotice: 0,

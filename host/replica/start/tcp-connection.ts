@@ -3,7 +3,6 @@
 import { createServer } from "node:net";
 import { isError } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
-import { exposureNotice, isExposed } from "../../member/notices.js";
 import { MAX_REDIAL_MS } from "../../member/roster.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { TransportError } from "../../traits/transport.js";
@@ -46,7 +45,6 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
   const others = members.filter((member) => member.id !== id);
   for (const notice of [{ id, address }, ...others].map(checkWildcard)) if (notice !== undefined) events.notice(notice);
   const { listen = address } = options;
-  if (tls === undefined && isExposed(parseAddress(listen).host)) events.notice(exposureNotice(listen, "tls"));
   const onNotice = (notice: Notice) => {
     const hint = isOtherCluster(notice.message) ? `. Its machine is not "${machine.name}"` : "";
     events.notice({ ...notice, message: `member ${id}: ${notice.message}${hint}` });
@@ -57,6 +55,7 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     cluster: clusterOf(machine),
     identity: () => record.identity,
     tls,
+    insecure: options.insecure,
     onNotice,
     backoffMaxMs: MAX_REDIAL_MS,
   });

@@ -40,6 +40,8 @@ export interface PeerNetworkOptions {
   /** The address for Raft; undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
   readonly credentials: Credentials | undefined;
+  /** Whether the transport may listen beyond loopback without TLS or a key. */
+  readonly insecure: boolean | undefined;
   /** The settings of the UDP transport in a cluster with boards; undefined over TCP. */
   readonly datagrams: DatagramOptions | undefined;
   /** The options with which the UDP transport agrees on the cluster's identity by itself. */

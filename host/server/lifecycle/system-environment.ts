@@ -38,9 +38,9 @@ function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, identity, onNotice } = options;
+  const { addressOf, cluster, credentials, id, identity, insecure, onNotice } = options;
   const transport = new MemberTransport(
-    { id, cluster, identity, host, port, onNotice, tls: credentials, backoffMaxMs: MAX_REDIAL_MS },
+    { id, cluster, identity, host, port, onNotice, tls: credentials, insecure, backoffMaxMs: MAX_REDIAL_MS },
     addressOf,
   );
   return {

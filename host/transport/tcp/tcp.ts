@@ -18,6 +18,7 @@ import { formatAddress, MAX_PORT, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
 import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
+import { expectProtected, TLS_REMEDY } from "../exposure.js";
 import { splitToFit } from "../message-splitting.js";
 import { type Notice, NoticeThrottle } from "../notice.js";
 import type { CredentialSource } from "../tls/credentials.js";
@@ -46,6 +47,11 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
   readonly port: number;
   /** Certificate, key and CA: all nodes have them, or none. */
   readonly tls?: CredentialSource | undefined;
+  /**
+   * Allows a `host` beyond loopback without TLS. Anyone who reaches the port can then act as a node. Default: the
+   * variable METALRAFT_INSECURE.
+   */
+  readonly insecure?: boolean | undefined;
   /** Receives the notices for an operator. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;
   /** Draws the jitter of reconnecting: a number in [0, 1). Default Math.random. */
@@ -60,6 +66,7 @@ const OPTIONS = [
   "host",
   "port",
   "tls",
+  "insecure",
   "onNotice",
   "random",
 ] satisfies (keyof TcpTransportOptions)[];
@@ -86,12 +93,13 @@ export class TcpTransport implements Transport {
   #boundPort: number | undefined;
   #stopped = false;
 
-  /** @throws TransportError that names an option out of its range. */
+  /** @throws TransportError that names an option out of its range, or if strangers could reach the port. */
   constructor(options: TcpTransportOptions) {
     checkOptions(options);
     const { id, cluster, host, port, onNotice, random = Math.random, tls } = options;
     const limits = resolveLimits(options);
     warnOfUnknownOptions("TcpTransport", options, [...OPTIONS, ...Object.keys(limits)]);
+    expectProtected(options, { isProtected: tls !== undefined, insecure: options.insecure, remedy: TLS_REMEDY });
     if (tls !== undefined) {
       expectOwnCertificate(optionsIn(tls), id);
       tls.addCheck?.((options) => expectOwnCertificate(options, id));

@@ -14,7 +14,7 @@ const CHART = fileURLToPath(new URL("../../../host/deploy/chart", import.meta.ur
 export const NAME = "demo-metalraft";
 
 export class Release {
-  readonly #flags: string[] = [];
+  readonly #flags = ["--set", "insecure=true"];
 
   private constructor(
     readonly plane: ControlPlane,

@@ -7,7 +7,7 @@ import { parseAllDocuments } from "yaml";
 import { findProgram } from "../../../host/tools/conda.mjs";
 
 const CHART = fileURLToPath(new URL("../../../host/deploy/chart", import.meta.url));
-const VALUES = "backup.schedule=@daily,backup.bucket=backups,backup.keep=1";
+const VALUES = "insecure=true,backup.schedule=@daily,backup.bucket=backups,backup.keep=1";
 
 const rendered = execFileSync(findProgram("helm") ?? "helm", ["template", CHART, "--set", VALUES], {
   encoding: "utf8",

@@ -9,8 +9,13 @@ import { ControlPlane } from "./control-plane.js";
 const CHART = fileURLToPath(new URL("../../../host/deploy/chart", import.meta.url));
 
 const SETS: Readonly<Record<string, object>> = {
-  "as it comes": {},
-  "one node, to try it": { replicas: 1, storage: { size: "1Gi", whenDeleted: "Delete" }, resources: {} },
+  "without TLS": { insecure: true },
+  "one node, to try it": {
+    insecure: true,
+    replicas: 1,
+    storage: { size: "1Gi", whenDeleted: "Delete" },
+    resources: {},
+  },
   "TLS by cert-manager, watched by the Prometheus operator": {
     tls: { issuer: { kind: "ClusterIssuer", name: "authority" } },
     monitoring: { serviceMonitor: true, alerts: true, dashboard: true, interval: "30s" },
@@ -40,6 +45,7 @@ const SETS: Readonly<Record<string, object>> = {
     restore: { claim: "backups", file: "first.backup" },
   },
   "an image of one's own, on chosen machines, reachable from outside": {
+    tls: { secret: "own-tls" },
     image: { repository: "registry.test/metalraft", tag: "1", pullPolicy: "Always" },
     imagePullSecrets: [{ name: "registry" }],
     nodeSelector: { disk: "fast", local: true },
@@ -108,14 +114,18 @@ test("an API server takes the chart with every set of values, and Helm refuses v
     expect(applied.stderr, set).toBe("");
   }
 
-  const refused = plane.helm("template", "demo", CHART, "--set", "replica=3");
+  const template = (...args: string[]) => plane.helm("template", "demo", CHART, "--set", "insecure=true", ...args);
+  await expect(plane.helm("template", "demo", CHART)).rejects.toThrow("set insecure=true");
+  expect((await template()).stdout).toContain("METALRAFT_INSECURE");
+
+  const refused = template("--set", "replica=3");
   await expect(refused).rejects.toThrow(/replica/);
-  const claimless = plane.helm("template", "demo", CHART, "--set", "backup.schedule=@daily");
+  const claimless = template("--set", "backup.schedule=@daily");
   await expect(claimless).rejects.toThrow("give backup.claim or backup.bucket");
-  const nameless = plane.helm("template", "demo", CHART, "--set", "restore.claim=backups");
+  const nameless = template("--set", "restore.claim=backups");
   await expect(nameless).rejects.toThrow("restore.file is missing");
-  const crowded = plane.helm("template", "demo", CHART, "--set", "replicas=10");
+  const crowded = template("--set", "replicas=10");
   await expect(crowded).rejects.toThrow(/replicas/);
-  const long = plane.helm("template", "a".repeat(50), CHART, "--namespace", "n".repeat(60));
+  const long = plane.helm("template", "a".repeat(50), CHART, "--set", "insecure=true", "--namespace", "n".repeat(60));
   await expect(long).rejects.toThrow("too long together for the addresses of the pods");
 });

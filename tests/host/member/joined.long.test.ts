@@ -3,10 +3,7 @@
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { type Machine, startReplica } from "../../../host/index.js";
-import { Events } from "../../../host/replica/events.js";
-import { dataInMemory } from "../../../host/replica/start/start.js";
-import { connectOverTcp } from "../../../host/replica/start/tcp-connection.js";
+import { startReplica } from "../../../host/index.js";
 import { ignorePauses } from "../../support/clocks.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
@@ -85,21 +82,4 @@ test("after a move of all, members find each other through a contact that cannot
   for (const replica of joined) await replica.commands.add("without the founder");
   for (const replica of joined) await replica.stop();
   expect(await (await startAll()).founder.commands.add("after")).toBe(4);
-});
-
-test.each([
-  ["0.0.0.0:7001", ["exposed"]],
-  ["127.0.0.1:7001", []],
-])("a replica that is to listen on %s without TLS reports %j", async (listen, expected) => {
-  const [events, kinds, machine] = [new Events(), [] as string[], journal as Machine];
-  events.on("notice", ({ kind }) => kinds.push(kind));
-  await connectOverTcp({
-    machine,
-    id: 1,
-    members: [],
-    options: { address: addressAt(7001), listen },
-    record: dataInMemory(machine, 1).record,
-    events,
-  });
-  expect(kinds).toEqual(expected);
 });

@@ -227,7 +227,15 @@ describe("serveReplica", () => {
   it("opens only probes and metrics beyond loopback", async () => {
     const replica = await start();
     const closed = await serve(replica, { listen: "0.0.0.0:0" });
-    const guarded = await serve(replica, { listen: "0.0.0.0:0", adminToken: "secret" });
+    for (const login of [
+      { adminToken: "secret" },
+      { calls: true, token: "secret" },
+      { calls: true, authorize: () => true },
+    ])
+      await expect(serve(replica, { listen: "0.0.0.0:0", ...login })).rejects.toThrow(
+        /to serveReplica.*insecure: true/,
+      );
+    const guarded = await serve(replica, { listen: "0.0.0.0:0", adminToken: "secret", insecure: true });
     const both = async (path: string) => [await closed.get(path), await guarded.get(path)];
     for (const path of ["/livez", "/readyz", "/metrics"]) expect(await both(path)).toEqual([200, 200]);
     for (const path of ["/v1/status", "/v1/status/1", "/v1/members", "/v1/backup"])

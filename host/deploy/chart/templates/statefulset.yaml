@@ -2,6 +2,9 @@
 {{- if .file }}{{ include "metalraft.checkPlace" (dict "name" "restore" "place" .) }}
 {{- else if or .claim .bucket }}{{ fail "restore.file is missing: it names the backup" }}{{ end }}
 {{- end }}
+{{- if not (or (include "metalraft.certificate" .) .Values.insecure) }}
+{{- fail "every pod that reaches the nodes could read and change all data: set tls.secret or tls.issuer. If you trust all those pods, set insecure=true" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -125,6 +128,9 @@ spec:
             {{- end }}
           env:
             - { name: METALRAFT_CONFIG_MAP, value: {{ include "metalraft.name" . }}-cluster }
+            {{- if .Values.insecure }}
+            - { name: METALRAFT_INSECURE, value: "true" }
+            {{- end }}
             - { name: METALRAFT_SCALE_DOWN_TIMEOUT, value: {{ div (.Values.terminationGracePeriodSeconds | default 600) 2 | quote }} }
             {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
             {{- toYaml . | nindent 12 }}

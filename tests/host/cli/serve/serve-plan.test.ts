@@ -171,6 +171,12 @@ describe("a node that has run before", () => {
     expect(identify({ data: "d", certs: "certs" }, open)).toEqual({ id: 1, cluster: 255n, transport: "udp" });
   });
 
+  test("keeps its consent to plain text until a flag withdraws it", () => {
+    const open = { ...said, start: { ...start, insecure: true } };
+    expect(identify({ data: "d" }, open)).toMatchObject({ insecure: true });
+    expect(identify({ data: "d", insecure: false }, open)).toMatchObject({ insecure: false });
+  });
+
   test("is started as the last time, or at other addresses", () => {
     const plan = {
       origin: "first",

@@ -1,0 +1,50 @@
+/** The rule for every port that carries data: beyond loopback it is protected, or its operator has said `insecure`. */
+
+import { kindOf } from "../base/checks.js";
+import { TransportError } from "../traits/transport.js";
+import { formatAddress, type SocketAddress } from "./address.js";
+
+/** A port that is about to be opened. */
+export interface PortProtection {
+  /** Whether the port refuses all traffic without TLS or a key. */
+  readonly isProtected: boolean;
+  /** The option `insecure`. If it is undefined, METALRAFT_INSECURE decides. */
+  readonly insecure: boolean | undefined;
+  /** How to protect the port, as an instruction. */
+  readonly remedy: string;
+}
+
+export const TLS_REMEDY = "give tls or --certs (metalraft help certs)";
+
+/** Whether other computers may reach a socket that listens on this host. A name may come to mean any address. */
+export function isExposed(host: string): boolean {
+  return !/^((::ffff:)?127\.[\d.]+|::1|localhost)$/i.test(host);
+}
+
+/** Whether a port on this host may admit everybody: it is on loopback, or its operator has consented. */
+export function mayBeOpen(host: string, insecure: boolean | undefined): boolean {
+  if (insecure !== undefined && typeof insecure !== "boolean")
+    throw new TypeError(`insecure is ${kindOf(insecure)}: give true or false`);
+  return !isExposed(host) || (insecure ?? isInsecureByVariable());
+}
+
+/** @throws {TransportError} if other computers could reach an unprotected port without its operator's consent */
+export function expectProtected(
+  { host, port }: SocketAddress,
+  { insecure, isProtected, remedy }: PortProtection,
+): void {
+  if (isProtected || mayBeOpen(host, insecure)) return;
+  throw new TransportError(
+    `${formatAddress(host, port)} would be open to the network without encryption: ${remedy}. ` +
+      "If you trust every computer that can reach it, set insecure: true, --insecure or METALRAFT_INSECURE=true",
+  );
+}
+
+function isInsecureByVariable(): boolean {
+  try {
+    return /^(true|yes|on|1)$/i.test(process.env["METALRAFT_INSECURE"] ?? "");
+  } catch {
+    // Deno may forbid the variable.
+    return false;
+  }
+}
