@@ -21,7 +21,7 @@ import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
 import { tell, UsageError } from "../process/output.js";
-import { DAY_MS, daysOf, type Issued, issue, makeAuthority } from "./certificate.js";
+import { DAY_MS, daysOf, type Issued, issue, makeAuthority } from "../../transport/tls/certificate.js";
 
 export const CLIENT = "client";
 const AUTHORITY = "ca";

@@ -20,7 +20,7 @@ import { Http1Server } from "./http1/server.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
 import type { RateLimiter } from "./rate-limiter.js";
 import { type ClientSecurity, errorOf, isHealthCheck, isTrusted, refusePlain, refuseTls } from "./security.js";
-import { type Protocol, sniff } from "./sniff.js";
+import { type Protocol, sniff } from "../../transport/sniff.js";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "./timeouts.js";
 
 /**

@@ -4,7 +4,7 @@ import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, dirname, relative } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { makeAuthority } from "../../../host/transport/tls/certificate.js";
 import { Credentials } from "../../../host/transport/tls/credentials.js";
 import { KeyFile } from "../../../host/transport/udp/aead/keys.js";
 import { TestAuthority } from "./certificates.js";

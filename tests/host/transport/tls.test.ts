@@ -7,7 +7,7 @@ import { connect as connectPlainly } from "node:net";
 import { join } from "node:path";
 import { connect, createSecureContext } from "node:tls";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { issue, makeAuthority } from "../../../host/cli/certs/certificate.js";
+import { issue, makeAuthority } from "../../../host/transport/tls/certificate.js";
 import { Dialer } from "../../../host/transport/dialer.js";
 import { type CredentialSource, Credentials } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";

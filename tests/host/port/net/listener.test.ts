@@ -10,7 +10,7 @@ import { ConnectionLimiter, descriptorLimit, maxConnectionsFor } from "../../../
 import { destroySoon } from "../../../../host/port/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/port/net/listener.js";
 import { RateLimiter } from "../../../../host/port/net/rate-limiter.js";
-import { protocolOf } from "../../../../host/port/net/sniff.js";
+import { protocolOf } from "../../../../host/transport/sniff.js";
 import { HOST, raw } from "../../server/api/v1/http-fixture.js";
 
 const GET = "GET / HTTP/1.1\r\nhost: x\r\n\r\n";

@@ -10,7 +10,7 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP } from "node:net";
-import { UsageError } from "../process/output.js";
+import { UsageError } from "../../base/usage-error.js";
 import { bitString, encode, integer, octetString, oid, sequence, set, tagged, time, utf8, yes } from "./der.js";
 
 /** A certificate and its key, as PEM. */
