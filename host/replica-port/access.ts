@@ -7,11 +7,11 @@ import type { Caller } from "../port/net/caller.js";
 import { foreignHostOf } from "../port/net/host-check.js";
 import { isExposed } from "../transport/exposure.js";
 import type { PemInput } from "../transport/tls/pem-input.js";
-import { listenAddress, type ServeReplicaOptions, tokensOf } from "./options.js";
+import { hasTls, listenAddress, type ServeReplicaOptions, tokensOf } from "./options.js";
 
 /** The name of the only client certificate that may administer. Any other may belong to a mere caller. */
 const ADMINISTRATOR = "root";
-const CERTIFICATE_HINT = `run "metalraft certs --directory DIR --client ${ADMINISTRATOR}", and give --certs DIR --cert DIR/${ADMINISTRATOR}.pem --key DIR/${ADMINISTRATOR}-key.pem`;
+const CERTIFICATE_HINT = `give the port's secret with --secret-file, or run "metalraft certs --directory DIR --client ${ADMINISTRATOR}", and give --certs DIR --cert DIR/${ADMINISTRATOR}.pem --key DIR/${ADMINISTRATOR}-key.pem`;
 const CREDENTIALS_HINT = "give adminToken or tls to serveReplica";
 const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
@@ -42,7 +42,7 @@ export class AccessPolicy {
 
   /** @throws {HttpError} unless the caller has an administrator's certificate or token, or is on this computer and the port asks for neither */
   expectAdministrator(caller: Caller, request: RequestHead): void {
-    const { adminToken, authorize, calls = false, tls, token } = this.options;
+    const { adminToken, authorize, calls = false, token } = this.options;
     const { certified } = caller;
     if (hasToken(caller, this.#adminTokens)) return;
     if (certified !== undefined) {
@@ -55,7 +55,7 @@ export class AccessPolicy {
       throw notLoggedIn(
         'administration needs the adminToken: give it with --token, or as "Authorization: Bearer TOKEN"',
       );
-    if (tls !== undefined)
+    if (hasTls(this.options))
       throw new HttpError(401, "no certificate", `administration needs a certificate: ${CERTIFICATE_HINT}`, true);
     if (token !== undefined) throw forbidden(`token is only for calls: ${CREDENTIALS_HINT}`);
     if (authorize !== undefined) throw forbidden(`authorize is only for calls: ${CREDENTIALS_HINT}`);
@@ -69,8 +69,8 @@ export class AccessPolicy {
 
   /** @throws {HttpError} unless the caller has a certificate or a token, or the port asks for neither */
   expectCaller(caller: Caller): void {
-    const { authorize, tls, token } = this.options;
-    if (token === undefined && (authorize !== undefined || (tls === undefined && this.#isLoopback))) return;
+    const { authorize, token } = this.options;
+    if (token === undefined && (authorize !== undefined || (!hasTls(this.options) && this.#isLoopback))) return;
     if (caller.certified !== undefined || hasToken(caller, this.#callTokens)) return;
     if (token === undefined)
       throw new HttpError(401, "no certificate", "calls need a client's certificate: see metalraft certs", true);

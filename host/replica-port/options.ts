@@ -17,8 +17,10 @@ import type { PemInput } from "../transport/tls/pem-input.js";
 export interface ServeReplicaOptions<Pem extends PemInput = string> {
   /** The address for HTTP, such as "127.0.0.1:8201". Port 0 is any free port. */
   readonly listen: string;
+  /** Serves HTTPS with a certificate from the cluster's secret. Commands that have the secret may administer. */
+  readonly secret?: string | undefined;
   /**
-   * A directory from `metalraft certs`, or `{ ca, cert, key }`. Only node certificates and the client certificate
+   * In place of `secret`: a directory from `metalraft certs`, or `{ ca, cert, key }`. Only node certificates and the client certificate
    * "root" have admin rights.
    */
   readonly tls?: ReplicaOptions<Pem>["tls"];
@@ -55,6 +57,7 @@ export interface ServeReplicaOptions<Pem extends PemInput = string> {
 
 const OPTIONS = Object.keys({
   listen: 0,
+  secret: 0,
   tls: 0,
   insecure: 0,
   admin: 0,
@@ -91,7 +94,7 @@ export function checkOptions(options: ServeReplicaOptions<PemInput>): void {
  * @throws {TypeError}
  */
 export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known: readonly string[]): void {
-  const { adminToken, authorize, calls = false, listen, tls, token } = options;
+  const { adminToken, authorize, calls = false, listen, token } = options;
   const tokens = tokensOf(options);
   for (const each of tokens) checkToken("token", each ?? null);
   if (token !== undefined && tokens.length === 0) throw new TypeError("token is an empty list: give at least one");
@@ -100,7 +103,7 @@ export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known:
   checkHandlerOptions({ ...options, calls: calls === false ? [] : calls }, known);
   if (calls === false && authorize !== undefined)
     throw new TypeError("authorize decides only calls, and none are served: give calls too");
-  if (calls !== false && (token ?? tls ?? authorize) === undefined && isExposed(listenAddress(listen).host)) {
+  if (calls !== false && (token ?? authorize) === undefined && !hasTls(options) && isExposed(listenAddress(listen).host)) {
     const hint = "give token or tls or authorize, or listen on 127.0.0.1";
     throw new TypeError(`calls on ${listen} would be open to the network: ${hint}`);
   }
@@ -108,11 +111,15 @@ export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known:
 
 /** @throws {TransportError} if credentials and data would cross the network in plain text */
 export function checkExposure(options: ServeReplicaOptions<PemInput>): void {
-  const { adminToken, authorize, insecure, listen, tls, token } = options;
+  const { adminToken, authorize, insecure, listen, token } = options;
   // Without credentials, a port beyond loopback serves only probes and metrics.
   if ((adminToken ?? authorize ?? token) === undefined) return;
-  const remedy = "give tls to serveReplica";
-  expectProtected(listenAddress(listen), { isProtected: tls !== undefined, insecure, remedy });
+  const remedy = "give secret or tls to serveReplica";
+  expectProtected(listenAddress(listen), { isProtected: hasTls(options), insecure, remedy });
+}
+
+export function hasTls({ secret, tls }: ServeReplicaOptions<PemInput>): boolean {
+  return secret !== undefined || tls !== undefined;
 }
 
 export function tokensOf({ token = [] }: ServeReplicaOptions<PemInput>): readonly string[] {

@@ -72,7 +72,8 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
   checkCallSettings(options, [...calls.commandNames, ...calls.queryNames]);
   checkExposure(options);
   const address = listenAddress(options.listen);
-  const tls = portTlsOf(options.tls, id, "HTTP", calls);
+  const { allowedHosts = [], secret } = options;
+  const tls = portTlsOf({ secret, tls: options.tls, hosts: [address.host, ...allowedHosts] }, id, "HTTP", calls);
   const credentials = tls?.credentials;
   const serving = new AbortController();
   const port: Port = {
@@ -91,7 +92,7 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
     limiter: port.limiter,
     rates: new RateLimiter(options.clientRate ?? DEFAULT_CLIENT_RATE),
     // Probes and scrapers have no certificate.
-    security: credentials && { credentials, anonymous: true },
+    security: credentials && { credentials, isRequired: true, checkAnonymous: () => undefined },
     onRefused: (reason) => port.metrics.refused(reason),
     onError: port.onError,
   });

@@ -7,12 +7,19 @@ import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/option
 import { DEFAULT_CLIENT_RATE } from "../port/net/rate-limiter.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialFiles } from "../transport/tls/credentials.js";
+import type { TlsMode } from "../transport/tls/mode.js";
 import type { Passwords } from "./auth/passwords.js";
 import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeTracing } from "./observe/node-tracing.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
 import type { ServerTuning } from "./tuning.js";
+
+/** The TLS of both ports: with certificates, or with a secret and the file that it was read from. */
+export type ServerTls = (CredentialFiles | { readonly secret: string; readonly file?: string | undefined }) & {
+  /** Whether clients may connect without a certificate. */
+  readonly anonymousClients: boolean;
+};
 
 export interface ServerConfig extends Partial<ServerTuning> {
   readonly id: number;
@@ -48,8 +55,9 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly statusWithoutQuorum?: boolean | undefined;
   /** The name at which other nodes ask this one before it is a member. It answers to that name, too. */
   readonly hostName?: string | undefined;
-  /** The TLS files, and whether clients may connect without a certificate. Undefined without TLS. */
-  readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
+  /** Undefined without TLS. */
+  readonly tls?: ServerTls | undefined;
+  readonly tlsMode?: TlsMode | undefined;
   /** Whether the node may listen beyond loopback without TLS or a key (transport/exposure.ts). */
   readonly insecure?: boolean | undefined;
   /** For a cluster with boards, over UDP; undefined for a cluster of servers. */

@@ -20,7 +20,6 @@ import { type WalStats, WalStorage } from "../storage/wal/wal.js";
 import type { Storage } from "../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
-import { isPem } from "../transport/tls/pem-input.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
 import type { UsersMemory } from "./auth/auth-activation.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
@@ -30,6 +29,7 @@ import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
+import { recordOf } from "./lifecycle/tls-settings.js";
 import { UsersFile } from "./lifecycle/users-file.js";
 import type { NodeEvents } from "./observe/monitors/node-events.js";
 import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
@@ -188,12 +188,7 @@ function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, l
     members: members.map(formatMember),
     join: join.map(format),
   };
-  if (tls !== undefined) {
-    const { anonymousClients, ca = "", cert = "", key = "" } = tls;
-    // The record must hold no key, and a start from the record alone must fail rather than go without TLS.
-    const pathOf = (given: string) => (isPem(given) ? "(given as PEM text)" : resolve(given));
-    start.tls = { ca: pathOf(ca), cert: pathOf(cert), key: pathOf(key), anonymousClients };
-  }
+  if (tls !== undefined) start.tls = recordOf(tls, config.tlsMode);
   if (config.insecure === true) start.insecure = true;
   if (metrics !== undefined) start.metrics = format(metrics);
   if (otlp !== undefined) start.otlp = otlp;

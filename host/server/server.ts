@@ -16,8 +16,10 @@ import { callerHeaders } from "../port/net/caller.js";
 import type { LocalRequest, LocalResponse } from "../port/net/http/in-process.js";
 import { RateLimiter } from "../port/net/rate-limiter.js";
 import { isFinal, NO_IDENTITY } from "../transport/cluster-identity.js";
-import { expectProtected, TLS_REMEDY } from "../transport/exposure.js";
+import { expectTls, mayBeOpen } from "../transport/exposure.js";
 import { Credentials } from "../transport/tls/credentials.js";
+import { type TlsPolicy, tlsPolicyOf } from "../transport/tls/mode.js";
+import { certificateOf } from "./lifecycle/tls-settings.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
 import { toHttpError } from "./api/v1/errors.js";
@@ -45,8 +47,8 @@ import type { ServerTuning } from "./tuning.js";
 export class Server {
   /** Resolves with the reason when the node cannot continue. The reason has been logged. */
   readonly failed: Promise<Error>;
-  /** The certificates of a server that uses TLS. They are reloaded when their files change. */
-  readonly credentials: Credentials | undefined;
+  /** The server's use of TLS. Its certificates are reloaded when their files change. */
+  readonly tls: TlsPolicy<Credentials>;
   readonly node: RaftNode<KvResult>;
   readonly #config: ServerConfig;
   readonly #tuning: ServerTuning;
@@ -68,8 +70,6 @@ export class Server {
 
   constructor(config: ServerConfig, environment: ServerEnvironment = SYSTEM_ENVIRONMENT) {
     const { id, insecure, log, tls, tracing } = config;
-    if (environment.hasSockets)
-      expectProtected(config.http, { isProtected: tls !== undefined, insecure, remedy: TLS_REMEDY });
     this.#config = config;
     this.#environment = environment;
     const kind = clusterKindOf(config.boards, environment.runtime);
@@ -87,14 +87,10 @@ export class Server {
       traceOf: (change) => tracing?.traceOf(change),
     });
     this.#events = events;
-    this.credentials =
-      tls &&
-      new Credentials({
-        ca: tls.ca,
-        cert: tls.cert,
-        key: tls.key,
-        onNotice: (...notice) => events.credentials(...notice),
-      });
+    const credentials =
+      tls && new Credentials({ ...certificateOf(tls, config), onNotice: (...notice) => events.credentials(...notice) });
+    this.tls = tlsPolicyOf(credentials, config.tlsMode);
+    if (environment.hasSockets) expectTls(config.http, this.tls, insecure);
     this.#moved = new MovedMembers(config.moved ?? [], environment.runtime);
     this.#machine = new KvMachine(kind.sessions, SLABS);
     this.#persistence = openPersistence(config, kind, environment, {
@@ -141,7 +137,7 @@ export class Server {
       node: this.node,
       events,
       adminTransport,
-      credentials: this.credentials,
+      credentials,
       diskSpace: data === undefined || diskSpace === undefined ? undefined : () => diskSpace(data),
       checkStoreSpace: () => this.store.checkSpace()?.message,
       connected: kind.transport === "tcp" ? () => transport.connectedPeers() ?? [] : undefined,
@@ -244,13 +240,14 @@ export class Server {
   }
 
   #openNetwork(): PeerNetwork {
-    const { cluster, id, insecure, listen } = this.#config;
+    const { cluster, id, insecure, listen, tlsMode } = this.#config;
     return this.#environment.openNetwork({
       id,
       cluster,
       identity: () => this.identity,
       listen,
-      credentials: this.credentials,
+      credentials: this.tls.accepting,
+      tlsMode,
       insecure,
       datagrams: this.#kind.datagrams,
       boardIdentity: { node: () => this.node, store: this.#persistence.record, runtime: this.#environment.runtime },
@@ -353,7 +350,7 @@ export class Server {
       kind: this.#kind,
       runtime: this.#environment.runtime,
       client: this.#network.memberClient,
-      credentials: this.credentials,
+      credentials: this.tls.dialing,
       tracer: tracing?.tracer,
       usersMemory: this.#persistence.usersMemory,
       statusWithoutQuorum: this.#config.statusWithoutQuorum,
@@ -379,7 +376,7 @@ export class Server {
       rates,
       tracer: this.#config.tracing?.tracer,
       runtime: this.#environment.runtime,
-      isSecure: this.credentials !== undefined,
+      isSecure: this.tls.dialing !== undefined,
       onError: (error) => this.#requestFailed(error),
       onCall: (path, status, seconds) => this.#http.observeRequest("POST", path, status, seconds),
       onRefused: (error) => this.#http.refused(toHttpError(error).error),
@@ -387,8 +384,9 @@ export class Server {
   }
 
   #createHttpApi(backups: BackupSource, rates: RateLimiter): HttpServer {
-    const { allowedHosts = [], cluster, data, explorer = false, tls, tracing } = this.#config;
-    const { credentials, node, store } = this;
+    const { allowedHosts = [], cluster, data, explorer = false, tracing } = this.#config;
+    const { node, store } = this;
+    const { accepting: credentials, isRequired } = this.tls;
     const machine = this.#machine;
     return new HttpServer({
       node,
@@ -409,8 +407,8 @@ export class Server {
       hosts: {
         listen: this.#config.http.host,
         allowed: allowedHosts,
-        isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
-        mayMissUsers: () => this.#persistence.usersMemory.hasUsers && !store.isReady,
+        isProtected: () => isRequired || machine.space.authStore.isEnabled,
+        mayMissUsers: () => this.#mayMissUsers(),
         memberHosts: () =>
           [this.#config.hostName, ...node.members().map(({ address }) => httpAddressIn(address)?.host)].flatMap(
             (host) => host ?? [],
@@ -424,13 +422,26 @@ export class Server {
         revision: machine.space.revision,
         watchers: store.watchers,
       }),
-      security: credentials && { credentials, anonymous: tls?.anonymousClients === true },
+      security: credentials && { credentials, isRequired, checkAnonymous: () => this.#checkAnonymous() },
       transport: () => this.#network.stats(),
       storage: () => this.#persistence.stats(),
       onCall: this.#etcd.handleCall,
       runtime: this.#environment.runtime,
       onError: (error) => this.#requestFailed(error),
     });
+  }
+
+  /** Whether the cluster may have users that this node has not loaded. It then lets other members decide. */
+  #mayMissUsers(): boolean {
+    return this.#persistence.usersMemory.hasUsers && !this.store.isReady;
+  }
+
+  /** Why a client needs a certificate; undefined if it does not. Until there are users, nothing else keeps it out. */
+  #checkAnonymous(): string | undefined {
+    const { http, insecure, tls } = this.#config;
+    if (tls?.anonymousClients !== true) return "see metalraft certs";
+    if (this.#machine.space.authStore.isEnabled || this.#mayMissUsers() || mayBeOpen(http.host, insecure)) return undefined;
+    return "--anonymous-clients applies only after metalraft auth enable, or with --insecure";
   }
 
   #requestFailed(error: unknown): void {

@@ -3,6 +3,7 @@
 import { kindOf } from "../base/checks.js";
 import { TransportError } from "../traits/transport.js";
 import { formatAddress, type SocketAddress } from "./address.js";
+import type { TlsPolicy } from "./tls/mode.js";
 
 /** A port that is about to be opened. */
 export interface PortProtection {
@@ -14,7 +15,8 @@ export interface PortProtection {
   readonly remedy: string;
 }
 
-export const TLS_REMEDY = "give tls or --certs (metalraft help certs)";
+/** The remedy for a Raft port over TCP, and for a server's HTTP port. */
+const TLS_REMEDY = 'give all members one secret from "openssl rand -hex 32" (secret, --secret-file), or certificates (tls, --certs)';
 
 /** Whether other computers may reach a socket that listens on this host. A name may come to mean any address. */
 export function isExposed(host: string): boolean {
@@ -38,6 +40,12 @@ export function expectProtected(
     `${formatAddress(host, port)} would be open to the network without encryption: ${remedy}. ` +
       "If you trust every computer that can reach it, set insecure: true, --insecure or METALRAFT_INSECURE=true",
   );
+}
+
+/** {@link expectProtected} for a port that TLS protects. */
+export function expectTls(address: SocketAddress, tls: TlsPolicy<unknown>, insecure: boolean | undefined): void {
+  const remedy = tls.accepting === undefined ? TLS_REMEDY : 'only the TLS mode "require" refuses plain text';
+  expectProtected(address, { isProtected: tls.isRequired, insecure, remedy });
 }
 
 function isInsecureByVariable(): boolean {

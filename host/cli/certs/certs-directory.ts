@@ -8,7 +8,7 @@
  *   datagrams.key                with which a cluster over UDP encrypts, the same for all of it
  */
 
-import { createPublicKey, randomBytes, type X509Certificate } from "node:crypto";
+import { createPublicKey, type KeyObject, randomBytes, type X509Certificate } from "node:crypto";
 import { chmodSync, chownSync, existsSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { removeTree } from "../../base/file-tree.js";
@@ -18,17 +18,17 @@ import { readTextFile } from "../../base/text-file.js";
 import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
-import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
+import { authoritiesOf } from "../../transport/tls/secret.js";
 import { tell, UsageError } from "../process/output.js";
-import { DAY_MS, daysOf, type Issued, issue, makeAuthority } from "../../transport/tls/certificate.js";
+import { DAY_MS, daysOf, holderOf, type Issued, issue, makeAuthority, nodeSubject } from "../../transport/tls/certificate.js";
+
+export { holderOf };
 
 export const CLIENT = "client";
 const AUTHORITY = "ca";
 const AUTHORITY_DAYS = 3650;
-/** Where a node is reached from its own machine. */
-const OWN_HOSTS = ["localhost", "127.0.0.1", "::1"];
-/** The names of `OWN_HOSTS`, as Node reads them in a certificate. */
+/** The names of a node's own machine, as Node reads them in a certificate. */
 const OWN_NAMES = ["DNS:localhost", "IP Address:127.0.0.1", "IP Address:0:0:0:0:0:0:0:1"];
 const SECRET = 0o600;
 
@@ -60,10 +60,6 @@ export function filesOf(directory: string, holder: string) {
 
 export function keyFileOf(directory: string): string {
   return join(directory, "datagrams.key");
-}
-
-export function holderOf(id: NodeId | "*"): string {
-  return id === "*" ? "nodes" : `node-${id}`;
 }
 
 /**
@@ -139,7 +135,8 @@ function hostsOf({ subjectAltName = "" }: X509Certificate): string[] {
 /** Makes certificates, in place of those that are there; an authority, and a key for datagrams, only where there is none.
  * @returns the files
  * @throws {UsageError} when the authority's key is missing, or is another one's */
-export function makeCertificates(directory: string, { clients, days, nodes }: WantedCertificates): string[] {
+export function makeCertificates(directory: string, wanted: WantedCertificates): string[] {
+  const { clients, days, nodes } = wanted;
   // Each node has a key of its own there, maybe as another user.
   makeDirectories(resolve(directory), SHARED_DIRECTORY);
   const { cert, key } = filesOf(directory, AUTHORITY);
@@ -168,12 +165,29 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
     const issued = earlier === undefined ? days : daysOf(earlier);
     if (issued !== days) tell(`warning: ${holder}.pem was issued for ${issued} days, and is renewed for ${days}`);
   }
-  for (const { hosts, id } of nodes) {
-    const subject = { name: holderOf(id), hosts: [...OWN_HOSTS, ...hosts], uris: [nodeName(id)], days };
-    written.push(...write(directory, holderOf(id), issue(authority, authorityKey, subject)));
-  }
-  for (const name of clients) written.push(...write(directory, name, issue(authority, authorityKey, { name, days })));
-  return written;
+  return [...written, ...issueAll(directory, authority, authorityKey, wanted)];
+}
+
+/**
+ * Makes certificates that a cluster with this secret trusts. The authority's key is not written.
+ * @returns the files
+ * @throws {UsageError} if the directory has another authority
+ */
+export function makeCertificatesFrom(secret: string, directory: string, wanted: WantedCertificates): string[] {
+  const { ca, signer, signerKey } = authoritiesOf(secret);
+  const file = filesOf(directory, AUTHORITY).cert;
+  const isKnown = ({ subject }: X509Certificate) => certificatesIn(ca).some((one) => one.subject === subject);
+  if (existsSync(file) && !certificatesIn(readTextFile(file)).some(isKnown))
+    throw new UsageError(`${file} is not the authority of this secret: give another --directory`);
+  makeDirectories(resolve(directory), SHARED_DIRECTORY);
+  writeWhole(file, ca);
+  return [file, ...issueAll(directory, signer, signerKey, wanted)];
+}
+
+function issueAll(directory: string, signer: X509Certificate, key: KeyObject, wanted: WantedCertificates): string[] {
+  const { clients, days, nodes } = wanted;
+  const subjects = [...nodes.map(({ hosts, id }) => nodeSubject(id, hosts, days)), ...clients.map((name) => ({ name, days }))];
+  return subjects.flatMap((subject) => write(directory, subject.name, issue(signer, key, subject)));
 }
 
 /**

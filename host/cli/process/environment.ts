@@ -9,8 +9,11 @@ export function variable(name: string, environment: NodeJS.ProcessEnv = process.
   return text === "" ? undefined : text;
 }
 
+/** The cluster's secret has a variable and no flag, because every user of a computer can read a command line. */
+export const SECRET_VARIABLE = "METALRAFT_SECRET";
+
 /** The variables that hold the client's credentials. All others of this program configure one node. */
-const CREDENTIALS = ["METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"];
+const CREDENTIALS = [SECRET_VARIABLE, "METALRAFT_SECRET_FILE", "METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"];
 
 /** The environment for nodes whose flags this process decides. */
 export function withoutNodeSettings(): NodeJS.ProcessEnv {

@@ -4,8 +4,9 @@ import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
-import type { NodeTlsFlags } from "../flags/tls-flags.js";
+import { asksForTls, type NodeTlsFlags } from "../flags/tls-flags.js";
 import type { TracingFlags } from "../flags/tracing-flags.js";
+import { SECRET_VARIABLE } from "../process/environment.js";
 import { UsageError } from "../process/output.js";
 import type { TransportFlags } from "./serve-boards.js";
 import { planServe, type ServeAddressFlags, type ServePlan } from "./serve-plan.js";
@@ -53,17 +54,17 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
 }
 
 /**
- * The TLS settings that a restart takes from the last start, so that a forgotten flag never turns TLS off. With --certs
- * or --ca it takes none: a missing --anonymous-clients then means no anonymous clients.
+ * The TLS settings that a restart takes from the last start, so that a forgotten flag never turns TLS off. With a secret,
+ * --certs or --ca it takes none: a missing --anonymous-clients then means no anonymous clients.
+ * @throws {UsageError} if the last start had a secret without a file
  */
-function tlsAgain({ anonymousClients, ca, cert, certs, key }: IdentityFlags, before: NodeStart["tls"]) {
-  if (certs !== undefined || ca !== undefined || before === undefined) return {};
-  return {
-    ca: before.ca,
-    cert: cert ?? before.cert,
-    key: key ?? before.key,
-    anonymousClients: anonymousClients ?? before.anonymousClients,
-  };
+function tlsAgain(flags: IdentityFlags, before: NodeStart["tls"]): NodeTlsFlags {
+  if (asksForTls(flags) || before === undefined) return {};
+  const { anonymousClients = before.anonymousClients, cert = before.cert, key = before.key, tlsMode = before.mode } = flags;
+  const common = { anonymousClients, ...(tlsMode && { tlsMode }) };
+  if (before.secret === undefined) return { ca: before.ca, cert, key, ...common };
+  if (before.secret.file !== undefined) return { secretFile: before.secret.file, ...common };
+  throw new UsageError(`the node in ${flags.data} uses a secret: set ${SECRET_VARIABLE} again, or give --secret-file`);
 }
 
 function ratioOf(otlpRatio: number | undefined): Pick<TracingFlags, "otlpRatio"> {

@@ -6,10 +6,9 @@ import { founderNotice } from "../../member/notices.js";
 import { type ServerConfig, tuningOf } from "../../server/config.js";
 import { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
-import { holderOf } from "../certs/certs-directory.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
 import type { NodeFlags } from "../flags/node-flags.js";
-import { credentialFiles, type NodeTlsFlags } from "../flags/tls-flags.js";
+import { type NodeTlsFlags, nodeTlsOf } from "../flags/tls-flags.js";
 import { openTracing } from "../flags/tracing-flags.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { openLog } from "./log.js";
@@ -88,8 +87,7 @@ export interface ServedOptions
 
 function configOf(options: ServedOptions, log: Logger): ServerConfig {
   const { boards, cluster, data, explorer, http, id, join, listen, members, metrics, moved, origin } = options;
-  const { anonymousClients = false, otlp, otlpRatio: ratio } = options;
-  const files = credentialFiles(options, holderOf(id), holderOf("*"));
+  const { otlp, otlpRatio: ratio } = options;
   return {
     ...tuningOf(options),
     id,
@@ -105,7 +103,8 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     listen,
     http,
     metrics: metrics === false ? undefined : metrics,
-    tls: files && { ...files, anonymousClients },
+    tls: nodeTlsOf(options, id),
+    tlsMode: options.tlsMode,
     insecure: options.insecure,
     boards,
     explorer,
@@ -137,7 +136,7 @@ export async function serveUntilStopped(
   };
   const tracing = await openTracing(options, options, log);
   const node = new Server({ ...configOf(options, log), tracing, signal: cancel.signal, onLeader, onMembers });
-  if (node.credentials !== undefined) identifyAs(node.credentials);
+  identifyAs(node.tls.dialing);
   describe(() => ({
     term: node.status.term,
     ...(tracing?.traceId === undefined ? {} : { trace_id: tracing.traceId }),

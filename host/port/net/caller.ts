@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { isNodeCertificate } from "../../transport/tls/node-name.js";
-import { isTrustedPeer } from "../../transport/tls/trust.js";
+import { isEncrypted, isTrustedPeer } from "../../transport/tls/trust.js";
 
 /**
  * The subject of a certificate that this node's authority has signed: an {@link Identity}, which no password has to
@@ -65,7 +65,7 @@ export function callerOf(
 /** Whether a request was forwarded by another node. Without TLS, any client can claim that. */
 export function isFromNode(socket: Socket | undefined, headers: IncomingHttpHeaders): boolean {
   if (headers[FORWARDED_HEADER] === undefined) return false;
-  const isSecure = socket !== undefined && "encrypted" in socket;
+  const isSecure = socket !== undefined && isEncrypted(socket);
   return !isSecure || certifiedOf(socket)?.kind === "node";
 }
 
@@ -93,11 +93,10 @@ function parseCertified(text: string | string[] | undefined): Certified | undefi
 }
 
 function certifiedOf(socket: Socket | undefined): Certified | undefined {
-  if (socket === undefined || !("encrypted" in socket)) return undefined;
+  if (socket === undefined || !isEncrypted(socket)) return undefined;
   let known = certifiedBy.get(socket);
   if (known === undefined) {
-    const secure = socket as TLSSocket;
-    known = (isTrustedPeer(secure) ? readCertificate(secure) : undefined) ?? "nobody";
+    known = (isTrustedPeer(socket) ? readCertificate(socket) : undefined) ?? "nobody";
     certifiedBy.set(socket, known);
   }
   return known === "nobody" ? undefined : known;

@@ -1,7 +1,6 @@
 /**
  * The port for clients: one for all protocols. The first bytes of a connection show its protocol, and so which server
- * handles it. With credentials, everything but TLS is refused, and the decrypted connection is then handled in the
- * same way.
+ * handles it. A decrypted connection is handled in the same way. Where TLS is required, everything else is refused.
  */
 
 import { createServer, type Server, type Socket } from "node:net";
@@ -158,15 +157,16 @@ export class ClientListener {
     this.#silent.add(socket);
     socket.once("close", () => this.#silent.delete(socket));
     sniff(socket, this.#timeouts.headers, (protocol) => {
-      const isPlainHttp2 = protocol === "http/2" && this.#acceptor === undefined;
+      const admitsPlain = this.#options.security?.isRequired !== true;
+      const isPlainHttp2 = protocol === "http/2" && admitsPlain;
       const admitted = isPlainHttp2 ? this.#options.admits?.() : undefined;
       if (isInstance(admitted, Promise)) {
         this.#serveLater(socket, admitted);
         return;
       }
       this.#silent.delete(socket);
-      if (this.#acceptor === undefined) this.#serve(socket, protocol);
-      else if (protocol === "tls") this.#shakeHands(this.#acceptor, socket);
+      if (protocol === "tls" && this.#acceptor !== undefined) this.#shakeHands(this.#acceptor, socket);
+      else if (admitsPlain) this.#serve(socket, protocol);
       else refusePlain(socket);
     });
   }

@@ -15,6 +15,7 @@ import { RealTimers } from "../../timer/real.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
 import type { CredentialFiles, CredentialSource } from "../../transport/tls/credentials.js";
+import type { TlsMode } from "../../transport/tls/mode.js";
 import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
@@ -70,8 +71,15 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly address?: string | undefined;
   /** The address to listen on, such as "0.0.0.0:7001". Default: this member's address. */
   readonly listen?: string | undefined;
-  /** TLS between the members: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
+  /**
+   * Turns on TLS between the members, and keeps all others out. Generate it with `openssl rand -hex 32`, and give it
+   * to every member. A replica that runs alone ignores it.
+   */
+  readonly secret?: string | undefined;
+  /** In place of `secret`: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
   readonly tls?: string | CredentialFiles<Pem> | CredentialSource | undefined;
+  /** The step that this member has reached, while a running cluster turns TLS on. Default "require". */
+  readonly tlsMode?: TlsMode | undefined;
   /**
    * Allows listening beyond loopback without TLS. Anyone who reaches the port can then join, and read and change
    * everything. Default: the variable METALRAFT_INSECURE.
@@ -152,7 +160,9 @@ const OPTIONS = Object.keys({
   restore: 0,
   address: 0,
   listen: 0,
+  secret: 0,
   tls: 0,
+  tlsMode: 0,
   insecure: 0,
   network: 0,
   transport: 0,
@@ -283,14 +293,14 @@ export function dataInMemory(machine: Machine, id: NodeId): ReplicaData {
 
 /** Connects a replica without TCP: alone, or by the options `network` or `transport`. Undefined if it needs TCP. */
 function connectInProcess({ id, machine, members, options }: ConnectionRequest): Connection | undefined {
-  const { address, join, listen, network, tls } = options;
+  const { address, join, listen, network, secret, tls } = options;
   if (network === undefined && options.transport === undefined) {
     if (options.members !== undefined || join !== undefined || address !== undefined) return undefined;
     if (listen !== undefined || tls !== undefined)
       throw new TypeError("listen and tls need an address: give members, join or address");
-  } else if (listen !== undefined || tls !== undefined || (network !== undefined && options.transport !== undefined)) {
+  } else if ((listen ?? secret ?? tls) !== undefined || (network !== undefined && options.transport !== undefined)) {
     throw new TypeError(
-      "network and transport each take the place of TCP: give only one of them, and neither listen nor tls",
+      "network and transport each take the place of TCP: give only one of them, and none of listen, secret and tls",
     );
   }
   if (typeof join === "string")

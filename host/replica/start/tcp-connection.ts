@@ -13,6 +13,7 @@ import type { Notice } from "../../transport/notice.js";
 import { type Greeting, greet } from "../../transport/tcp/greet.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
+import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { clusterOf, DEFAULT_TIMEOUT } from "../parts.js";
 import { checkLoopback, checkWildcard, noDataNotice } from "./setting-checks.js";
 import type { Connection, ConnectionRequest } from "./start.js";
@@ -24,14 +25,15 @@ const RETRY_MS = 200;
 export async function connectOverTcp(request: ConnectionRequest): Promise<Connection> {
   const { events, id, machine, members, options, record } = request;
   const { join } = options;
-  const portTls = portTlsOf(options.tls, id, "Raft", events);
+  const portTls = portTlsOf(options, id, "Raft", events);
   const tls = portTls?.credentials;
+  const { dialing } = tlsPolicyOf(tls, options.tlsMode);
   const joinAddress = typeof join === "object" ? join.address : join;
   const given = joinAddress === undefined ? members.map((member) => member.address) : [joinAddress];
   for (const each of given) parseAddress(each);
   let greeting: Greeting | undefined;
   const reach = async (address: string, signal = options.signal) => {
-    greeting ??= await reachCluster({ ...request, options: { ...options, signal } }, address, tls);
+    greeting ??= await reachCluster({ ...request, options: { ...options, signal } }, address, dialing);
     return greeting;
   };
 
@@ -55,6 +57,7 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     cluster: clusterOf(machine),
     identity: () => record.identity,
     tls,
+    tlsMode: options.tlsMode,
     insecure: options.insecure,
     onNotice,
     backoffMaxMs: MAX_REDIAL_MS,

@@ -8,6 +8,7 @@ import { expectPath } from "../../transport/secrets.js";
 import { CertificateExpiryMonitor } from "../../transport/tls/certificate-expiry.js";
 import { type CredentialFiles, type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
 import { type PemInput, pemOrPath } from "../../transport/tls/pem-input.js";
+import { certificateFrom, expectOneSource } from "../../transport/tls/secret.js";
 import type { Events } from "../events.js";
 
 export interface PortTls {
@@ -16,12 +17,23 @@ export interface PortTls {
   monitor(signal: AbortSignal): void;
 }
 
+/** The options from which a port gets its certificates. */
+export interface PortTlsOptions {
+  readonly secret?: string | undefined;
+  readonly tls?: string | CredentialFiles<PemInput> | CredentialSource | undefined;
+  /** The names that a certificate from the secret is valid for. */
+  readonly hosts?: readonly string[];
+}
+
 export function portTlsOf(
-  tls: string | CredentialFiles<PemInput> | CredentialSource | undefined,
+  options: PortTlsOptions,
   id: NodeId,
   port: "Raft" | "HTTP",
   events: Pick<Events, "notice">,
 ): PortTls | undefined {
+  expectOneSource(options);
+  const { hosts, secret } = options;
+  const tls = secret === undefined ? options.tls : certificateFrom(secret, id, hosts);
   if (tls === undefined) return undefined;
   const subject = `the ${port} port of member ${id}`;
   const onNotice = (message: string, isRefused: boolean) =>

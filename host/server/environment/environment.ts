@@ -11,6 +11,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import type { Notice } from "../../transport/notice.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
+import type { TlsMode } from "../../transport/tls/mode.js";
 import type { BoardIdentityOptions } from "../../transport/udp/identity.js";
 import type { RpcClient } from "../../transport/udp/rpc-client.js";
 import type { MemberClient } from "./member-client.js";
@@ -40,6 +41,7 @@ export interface PeerNetworkOptions {
   /** The address for Raft; undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
   readonly credentials: Credentials | undefined;
+  readonly tlsMode: TlsMode | undefined;
   /** Whether the transport may listen beyond loopback without TLS or a key. */
   readonly insecure: boolean | undefined;
   /** The settings of the UDP transport in a cluster with boards; undefined over TCP. */

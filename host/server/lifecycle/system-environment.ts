@@ -7,6 +7,8 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
+import type { SeenAt } from "../../transport/names.js";
+import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { emptyStats } from "../../transport/tcp/context.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { RpcClient } from "../../transport/udp/rpc-client.js";
@@ -32,27 +34,31 @@ export const SYSTEM_ENVIRONMENT: ServerEnvironment = {
   diskSpace: diskSpaceOf,
 };
 
-function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
-  const transport = new MemoryTransport(new MemoryNetwork(), id);
-  return { transport, memberClient: new HttpMemberClient(credentials), stats: emptyStats };
+function memberClientOf({ credentials, tlsMode }: PeerNetworkOptions, seenAt?: SeenAt): HttpMemberClient {
+  return new HttpMemberClient(tlsPolicyOf(credentials, tlsMode).dialing, seenAt);
+}
+
+function withoutPeers(options: PeerNetworkOptions): PeerNetwork {
+  const transport = new MemoryTransport(new MemoryNetwork(), options.id);
+  return { transport, memberClient: memberClientOf(options), stats: emptyStats };
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, identity, insecure, onNotice } = options;
+  const { addressOf, cluster, credentials, id, identity, insecure, onNotice, tlsMode } = options;
   const transport = new MemberTransport(
-    { id, cluster, identity, host, port, onNotice, tls: credentials, insecure, backoffMaxMs: MAX_REDIAL_MS },
+    { id, cluster, identity, host, port, onNotice, tls: credentials, tlsMode, insecure, backoffMaxMs: MAX_REDIAL_MS },
     addressOf,
   );
   return {
     transport,
-    memberClient: new HttpMemberClient(credentials, (name) => transport.seenAt(name)),
+    memberClient: memberClientOf(options, (name) => transport.seenAt(name)),
     stats: () => transport.stats,
     roundTrip: (peer) => transport.roundTripTo(peer),
   };
 }
 
 function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, datagrams: DatagramOptions): PeerNetwork {
-  const { addressOf, boardIdentity, cluster, credentials, id, onKeyNotice, onNotice } = options;
+  const { addressOf, boardIdentity, cluster, id, onKeyNotice, onNotice } = options;
   const { keyFile, maxMessageBytes, unsealedToo } = datagrams;
   const keys = keyFile === undefined ? undefined : new KeyFile(keyFile, onKeyNotice);
   const transport = new MemberUdpTransport(
@@ -68,7 +74,7 @@ function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, dat
   transport.onRpc((message) => rpc.received(message));
   return {
     transport,
-    memberClient: new HttpMemberClient(credentials),
+    memberClient: memberClientOf(options),
     stats: () => transport.stats,
     rpc,
     mayBeMute: () => true,

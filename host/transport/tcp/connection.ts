@@ -10,6 +10,8 @@
 import type { Socket } from "node:net";
 import { checkCluster, NO_IDENTITY, withClusterHint } from "../cluster-identity.js";
 import type { NoticeKind } from "../notice.js";
+import { verifyNodeId } from "../tls/node-name.js";
+import { isEncrypted } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
 import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES, PROBE_NUMBER } from "./hello.js";
@@ -102,8 +104,7 @@ export class Connection implements Ranked {
       : { kind: "silent", reason: `no hello within ${helloTimeoutMs} ms` };
     this.#timer = setTimeout(() => this.#end(late), dialled ? connectTimeoutMs : helloTimeoutMs);
     context.sockets.add(socket);
-    const isSecure = context.verifyNodeId !== undefined;
-    if (dialled) socket.on(isSecure ? "secureConnect" : "connect", () => this.#sayHello());
+    if (dialled) socket.on(isEncrypted(socket) ? "secureConnect" : "connect", () => this.#sayHello());
     this.#paced = new PacedSocket(socket, (chunk) => this.#take(chunk));
     socket.on("error", (error) => {
       this.#error = describe(error);
@@ -245,10 +246,10 @@ export class Connection implements Ranked {
 
   /** @returns the hello, or why nothing may be exchanged with its sender. */
   #checkHello(payload: Uint8Array): Hello | string {
-    const { clusterIdentity, identity, verifyNodeId } = this.#context;
+    const { clusterIdentity, identity } = this.#context;
     const hello = checkHello(identity, payload, clusterIdentity?.());
     if (typeof hello === "string") return hello;
-    return verifyNodeId?.(this.#socket, hello.sender) ?? hello;
+    return verifyNodeId(this.#socket, hello.sender) ?? hello;
   }
 
   #sayHello(): void {

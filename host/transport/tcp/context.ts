@@ -1,7 +1,7 @@
 /** The context that all connections of one TCP transport share. */
 
 import type { Socket } from "node:net";
-import type { NodeId, TransportEvents } from "../../traits/transport.js";
+import type { TransportEvents } from "../../traits/transport.js";
 import type { SocketAddress } from "../address.js";
 import type { NoticeThrottle } from "../notice.js";
 import type { Hello, Identity } from "./hello.js";
@@ -58,8 +58,6 @@ export interface TcpContext {
   nextHello(): Hello;
   /** A socket that connects to an address. */
   connect(address: SocketAddress): Socket;
-  /** Checks a peer's certificate against its node id, and returns the reason to refuse it. Omitted without TLS. */
-  readonly verifyNodeId?: ((socket: Socket, id: NodeId) => string | undefined) | undefined;
   readonly limits: TcpLimits;
   readonly stats: TcpStats;
   readonly events: TransportEvents;

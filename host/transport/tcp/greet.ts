@@ -1,7 +1,6 @@
 /** Finds out which node listens at an address: exchanges hellos with it, and closes the connection. */
 
 import { randomBytes } from "node:crypto";
-import type { TLSSocket } from "node:tls";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import type { SocketAddress } from "../address.js";
 import { Dialer } from "../dialer.js";
@@ -35,13 +34,13 @@ export async function greet(
         if (kind !== FRAME_KIND.hello || hello.length < MIN_HELLO_BYTES) return fail("no node listens there");
         const view = new DataView(hello.buffer, hello.byteOffset, hello.length);
         const id = view.getUint32(4, true);
-        const problem = own.tls === undefined ? undefined : verifyNodeId(socket as TLSSocket, id);
+        const problem = verifyNodeId(socket, id);
         if (problem !== undefined) return fail(`the node there ${problem}`);
         resolve({ id, cluster: view.getBigUint64(8, true), localHost: socket.localAddress ?? "" });
       });
       socket.setTimeout(TIMEOUT_MS, () => fail(`no node responds there within ${TIMEOUT_MS} ms`));
       socket.on("error", reject);
-      socket.on("close", () => fail("it closed the connection without a hello: give tls to all members or to none"));
+      socket.on("close", () => fail("it closed the connection without a hello: give all members the same secret or tls"));
       socket.on("data", (chunk) => {
         if (decoder.push(chunk) !== undefined) fail("no node listens there");
       });

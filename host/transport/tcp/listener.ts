@@ -5,10 +5,14 @@ import { codeOf } from "../../base/fs-errors.js";
 import { TransportError } from "../../traits/transport.js";
 import { formatAddress } from "../address.js";
 import type { NoticeThrottle } from "../notice.js";
+import { sniff } from "../sniff.js";
 import { Acceptor, originOf } from "../tls/acceptor.js";
 import type { CredentialSource } from "../tls/credentials.js";
+import type { TlsPolicy } from "../tls/mode.js";
 import { verifyPeer } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
+
+type Accept = (socket: Socket) => void;
 
 export class Listener {
   readonly #gate: NoticeThrottle;
@@ -17,13 +21,14 @@ export class Listener {
   constructor(
     context: TcpContext,
     gate: NoticeThrottle,
-    accept: (socket: Socket) => void,
-    credentials?: CredentialSource,
+    accept: Accept,
+    { accepting, isRequired }: TlsPolicy<CredentialSource>,
   ) {
     this.#gate = gate;
     this.#server = createServer({ noDelay: true, keepAlive: true });
     this.#server.maxConnections = context.limits.maxConnections;
-    this.#server.on("connection", credentials === undefined ? accept : this.#secured(context, accept, credentials));
+    const secured = accepting && this.#secured(context, accept, accepting);
+    this.#server.on("connection", secured === undefined ? accept : isRequired ? secured : either(context, accept, secured));
     this.#server.on("drop", (from) => {
       context.stats.turnedAway += 1;
       const origin = from === undefined ? "an unknown address" : originOf(from as Socket);
@@ -35,9 +40,9 @@ export class Listener {
   /** Accepts only peers with a trusted certificate. Its name is checked against their hello. */
   #secured(
     context: TcpContext,
-    accept: (socket: Socket) => void,
+    accept: Accept,
     credentials: CredentialSource,
-  ): (socket: Socket) => void {
+  ): Accept {
     const refuse = (origin: string, reason: string) => {
       context.stats.refused += 1;
       this.#gate.tell("refused", `connection from ${origin}: ${reason}`);
@@ -94,6 +99,17 @@ export class Listener {
       this.#server.close(() => resolve());
     });
   }
+}
+
+/** Passes a connection on by its first byte, which is never the same in a frame and in TLS. */
+function either(context: TcpContext, plain: Accept, secured: Accept): Accept {
+  return (socket) => {
+    context.sockets.add(socket.on("error", () => undefined));
+    sniff(socket, context.limits.helloTimeoutMs, (protocol) => {
+      if (protocol === "tls") secured(socket);
+      else plain(socket.resume());
+    });
+  };
 }
 
 /** The short reason of a TLS error, without the rest of OpenSSL's message. */

@@ -10,7 +10,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { SecureContextOptions, TLSSocket } from "node:tls";
+import type { SecureContextOptions } from "node:tls";
 import { expectObject, kindOfSecret } from "../../base/checks.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
@@ -18,12 +18,13 @@ import { formatAddress, MAX_PORT, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
 import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
-import { expectProtected, TLS_REMEDY } from "../exposure.js";
+import { expectTls } from "../exposure.js";
 import { splitToFit } from "../message-splitting.js";
 import { type Notice, NoticeThrottle } from "../notice.js";
-import type { CredentialSource } from "../tls/credentials.js";
-import { verifyNodeId } from "../tls/node-name.js";
+import { type CredentialSource, Credentials } from "../tls/credentials.js";
+import { type TlsMode, tlsPolicyOf } from "../tls/mode.js";
 import { expectOwnCertificate } from "../tls/own-certificate.js";
+import { certificateFrom, expectOneSource } from "../tls/secret.js";
 import { emptyStats, SocketSet, type TcpContext, type TcpStats } from "./context.js";
 import { PROTOCOL_VERSION } from "./hello.js";
 import { resolveLimits, type TcpLimits } from "./limits.js";
@@ -45,8 +46,12 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
   readonly host: string;
   /** Port to listen on, 0 to 65535; at 0 the system chooses one, see {@link TcpTransport.address}. */
   readonly port: number;
-  /** Certificate, key and CA: all nodes have them, or none. */
+  /** Turns TLS on with a random text of at least 32 characters that all nodes share. */
+  readonly secret?: string | undefined;
+  /** In place of `secret`: a certificate, its key and its CA. */
   readonly tls?: CredentialSource | undefined;
+  /** The step that this node has reached, while a running cluster turns TLS on. Default "require". */
+  readonly tlsMode?: TlsMode | undefined;
   /**
    * Allows a `host` beyond loopback without TLS. Anyone who reaches the port can then act as a node. Default: the
    * variable METALRAFT_INSECURE.
@@ -65,7 +70,9 @@ const OPTIONS = [
   "identity",
   "host",
   "port",
+  "secret",
   "tls",
+  "tlsMode",
   "insecure",
   "onNotice",
   "random",
@@ -74,7 +81,7 @@ const OPTIONS = [
 /**
  * A node's transport over TCP, with or without TLS.
  * @example
- * const transport = new TcpTransport({ cluster: 7n, id: 1, host: "127.0.0.1", port: 7001 });
+ * const transport = new TcpTransport({ cluster: 7n, id: 1, host: "0.0.0.0", port: 7001, secret });
  */
 export class TcpTransport implements Transport {
   readonly #id: NodeId;
@@ -96,10 +103,12 @@ export class TcpTransport implements Transport {
   /** @throws TransportError that names an option out of its range, or if strangers could reach the port. */
   constructor(options: TcpTransportOptions) {
     checkOptions(options);
-    const { id, cluster, host, port, onNotice, random = Math.random, tls } = options;
+    const { id, cluster, host, port, onNotice, random = Math.random, secret } = options;
     const limits = resolveLimits(options);
     warnOfUnknownOptions("TcpTransport", options, [...OPTIONS, ...Object.keys(limits)]);
-    expectProtected(options, { isProtected: tls !== undefined, insecure: options.insecure, remedy: TLS_REMEDY });
+    const tls = secret === undefined ? options.tls : new Credentials(certificateFrom(secret, id));
+    const policy = tlsPolicyOf(tls, options.tlsMode);
+    expectTls(options, policy, options.insecure);
     if (tls !== undefined) {
       expectOwnCertificate(optionsIn(tls), id);
       tls.addCheck?.((options) => expectOwnCertificate(options, id));
@@ -110,13 +119,12 @@ export class TcpTransport implements Transport {
     this.#tls = tls;
     const identity = { version: PROTOCOL_VERSION, sender: id, cluster, incarnation: randomBytes(8).readBigUInt64LE() };
     let hellos = 0n;
-    this.#dialer = new Dialer(tls);
+    this.#dialer = new Dialer(policy.dialing);
     this.#context = {
       identity,
       clusterIdentity: options.identity,
       nextHello: () => ({ ...identity, number: ++hellos, clusterIdentity: options.identity?.() ?? NO_IDENTITY }),
       connect: this.#dialer.connect,
-      verifyNodeId: tls === undefined ? undefined : (socket, id) => verifyNodeId(socket as TLSSocket, id),
       limits,
       random,
       stats: emptyStats(),
@@ -131,7 +139,7 @@ export class TcpTransport implements Transport {
     };
     this.#gate = this.#context.newGate();
     this.#links = new Links(this.#context, this.#gate);
-    this.#listener = new Listener(this.#context, this.#gate, (socket) => this.#links.accept(socket), tls);
+    this.#listener = new Listener(this.#context, this.#gate, (socket) => this.#links.accept(socket), policy);
   }
 
   get id(): NodeId {
@@ -255,6 +263,7 @@ function checkOptions(options: TcpTransportOptions): void {
     throw new TransportError(`port is ${kindOfSecret(port)}: give a whole number from 0 to ${MAX_PORT}`);
   }
   checkSocket(options);
+  expectOneSource(options);
 }
 
 /** @throws {TransportError} if `tls` is not a credential source, such as an object of file names */

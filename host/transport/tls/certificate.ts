@@ -11,7 +11,9 @@ import {
 } from "node:crypto";
 import { isIP } from "node:net";
 import { UsageError } from "../../base/usage-error.js";
+import type { NodeId } from "../../traits/transport.js";
 import { bitString, encode, integer, octetString, oid, sequence, set, tagged, time, utf8, yes } from "./der.js";
+import { nodeName } from "./node-name.js";
 
 /** A certificate and its key, as PEM. */
 export interface Issued {
@@ -25,7 +27,7 @@ export interface Subject {
   /** Names and IP addresses. */
   readonly hosts?: readonly string[];
   readonly uris?: readonly string[];
-  /** How long the certificate is valid. */
+  /** How long the certificate is valid. With infinity, it is valid by any clock. */
   readonly days: number;
 }
 
@@ -48,6 +50,20 @@ const VERSION_3 = tagged(0, integer(Buffer.of(2)));
 export const DAY_MS = 86_400_000;
 /** How far a certificate's start is backdated, because clocks differ. */
 const SLACK_MS = 3_600_000;
+/** The dates of a certificate that is always valid. The second one means "no end" (RFC 5280, 4.1.2.5). */
+const ALWAYS = [Date.UTC(1970, 0, 1), Date.UTC(9999, 11, 31, 23, 59, 59)];
+/** Where a node is reached from its own machine. */
+const OWN_HOSTS = ["localhost", "127.0.0.1", "::1"];
+
+/** The common name of a node's certificate. */
+export function holderOf(id: NodeId | "*"): string {
+  return id === "*" ? "nodes" : `node-${id}`;
+}
+
+/** The subject of a node's certificate, or with "*" of any node's. */
+export function nodeSubject(id: NodeId | "*", hosts: readonly string[], days: number): Subject {
+  return { name: holderOf(id), hosts: [...OWN_HOSTS, ...hosts], uris: [nodeName(id)], days };
+}
 
 /**
  * An authority that signs for itself.
@@ -111,12 +127,13 @@ interface Body {
 
 function signed({ days, extensions, issuer, publicKey, subject }: Body, key: KeyObject): string {
   const now = Date.now();
+  const dates = Number.isFinite(days) ? [now - SLACK_MS, now + days * DAY_MS] : ALWAYS;
   const serial = randomBytes(16);
   // Neither negative nor with zeros in front.
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   const body = sequence(
     ...[VERSION_3, integer(serial), SIGNED_WITH, issuer],
-    sequence(time(new Date(now - SLACK_MS)), time(new Date(now + days * DAY_MS))),
+    sequence(...dates.map((date) => time(new Date(date)))),
     ...[subject, publicKey.export({ type: "spki", format: "der" })],
     tagged(3, sequence(...extensions)),
   );

@@ -3,9 +3,10 @@
  * signs for others decides who may be a node.
  */
 
+import type { Socket } from "node:net";
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from "node:tls";
 import type { NodeId } from "../../traits/transport.js";
-import { peerCertificateOf } from "./trust.js";
+import { isEncrypted, peerCertificateOf } from "./trust.js";
 
 const PREFIX = "urn:metalraft:node:";
 
@@ -32,8 +33,12 @@ export function isNodeCertificate(socket: TLSSocket): boolean {
   return namedNodes(peerCertificateOf(socket).subjectaltname).length > 0;
 }
 
-/** Why the other side may not speak for a node; undefined if it may. */
-export function verifyNodeId(socket: TLSSocket, id: NodeId): string | undefined {
+/**
+ * Why the other side may not speak for a node; undefined if it may. A plain connection exists only where the listener
+ * or the dialer has allowed it, and may speak for any node.
+ */
+export function verifyNodeId(socket: Socket, id: NodeId): string | undefined {
+  if (!isEncrypted(socket)) return undefined;
   const problem = checkNodeName(peerCertificateOf(socket).subjectaltname, id);
   return problem === undefined ? undefined : `says it is node ${id}, and its certificate is ${problem}`;
 }

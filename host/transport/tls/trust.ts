@@ -1,5 +1,6 @@
 /** The verification of a peer's certificate on an accepted connection. */
 
+import type { Socket } from "node:net";
 import type { PeerCertificate, TLSSocket } from "node:tls";
 
 /**
@@ -7,6 +8,10 @@ import type { PeerCertificate, TLSSocket } from "node:tls";
  * again.
  */
 const known = new WeakMap<TLSSocket, string>();
+
+export function isEncrypted(socket: Socket): socket is TLSSocket {
+  return "encrypted" in socket;
+}
 
 /**
  * The fields of the peer's certificate, if it has one. The two ways to an `X509Certificate` are both unsafe:

@@ -22,7 +22,7 @@ async function startSecure(own: TestAuthority, options: Partial<ClientListenerOp
     onError: (error) => {
       throw error;
     },
-    security: { credentials: own.credentials(1), anonymous: false },
+    security: { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => "see metalraft certs" },
     ...options,
   });
   await listener.listen({ host: HOST, port: 0 });
@@ -114,7 +114,7 @@ test("refuses a certificate that has expired", async () => {
 
 test("serves everybody if told so", async () => {
   const own = authority();
-  const port = await startSecure(own, { security: { credentials: own.credentials(1), anonymous: true } });
+  const port = await startSecure(own, { security: { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => undefined } });
   expect(await ask(port, own)).toBe("200 served");
 });
 

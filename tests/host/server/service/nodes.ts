@@ -94,7 +94,7 @@ export class Nodes extends InProcessCluster<Server> {
       clientBytes: this.options.clientBytes,
       ...overrides,
     });
-    if (node.credentials !== undefined) identifyAs(node.credentials);
+    if (node.tls.dialing !== undefined) identifyAs(node.tls.dialing);
     await node.start();
     return this.started(id, node);
   }

@@ -1,0 +1,69 @@
+/**
+ * TLS from one shared secret. Each holder derives the same authority's key from it, and issues a certificate of its
+ * own in memory. From there on, all is as with certificates from files.
+ */
+
+import { createECDH, createHash, createPrivateKey, hkdfSync, type KeyObject, X509Certificate } from "node:crypto";
+import { type NodeId, TransportError } from "../../traits/transport.js";
+import { isWildcard } from "../address.js";
+import { type Issued, issue, makeAuthority, nodeSubject } from "./certificate.js";
+import type { CredentialFiles } from "./credentials.js";
+
+/** A certificate lets anyone test guesses of the secret offline, so the secret must be too long to guess. */
+const MIN_SECRET_LENGTH = 32;
+const HINT = 'generate one with "openssl rand -hex 32"';
+/** Part of the protocol: with another label, the same secret gives another authority. */
+const KEY_LABEL = "metalraft authority";
+
+/** The authorities of a secret. */
+export interface SecretAuthorities {
+  /** The certificates of all of them, as PEM. */
+  readonly ca: string;
+  /** The first one, which signs. */
+  readonly signer: X509Certificate;
+  readonly signerKey: KeyObject;
+}
+
+/**
+ * @param secret one secret or, while one replaces another, several with commas or line breaks between them
+ * @throws {TransportError} that does not quote the secret
+ */
+export function authoritiesOf(secret: string): SecretAuthorities {
+  if (typeof secret !== "string") throw new TransportError(`the secret is not a string: ${HINT}`);
+  const [first = "", ...others] = secret.trim().split(/\s*[,\n]\s*/);
+  const { certificate, key } = authorityOf(first);
+  const ca = [certificate, ...others.map((other) => authorityOf(other).certificate)].join("");
+  return { ca, signer: new X509Certificate(certificate), signerKey: createPrivateKey(key) };
+}
+
+/**
+ * A new certificate for a node, with its key and the authorities, all as PEM.
+ * @param hosts the names and addresses that clients such as curl may ask for
+ */
+export function certificateFrom(secret: string, id: NodeId | "*", hosts: readonly string[] = []): CredentialFiles {
+  const { ca, signer, signerKey } = authoritiesOf(secret);
+  const names = new Set(hosts.filter((host) => host !== "*" && !isWildcard(host)));
+  const { certificate, key } = issue(signer, signerKey, nodeSubject(id, [...names], Number.POSITIVE_INFINITY));
+  return { ca, cert: certificate, key };
+}
+
+/** @throws {TransportError} if the options name two sources of certificates */
+export function expectOneSource({ secret, tls }: { readonly secret?: unknown; readonly tls?: unknown }): void {
+  if (secret !== undefined && tls !== undefined)
+    throw new TransportError("secret and tls each provide the certificates: give only one of them");
+}
+
+function authorityOf(secret: string): Issued {
+  if (secret.length < MIN_SECRET_LENGTH)
+    throw new TransportError(`the secret has fewer than ${MIN_SECRET_LENGTH} characters: ${HINT}`);
+  const scalar = Buffer.from(hkdfSync("sha256", secret, "", KEY_LABEL, 32));
+  const curve = createECDH("prime256v1");
+  curve.setPrivateKey(scalar);
+  // One byte for the format, and then both coordinates.
+  const point = curve.getPublicKey();
+  const [x, y] = [point.toString("base64url", 1, 33), point.toString("base64url", 33)];
+  const key = createPrivateKey({ format: "jwk", key: { kty: "EC", crv: "P-256", d: scalar.toString("base64url"), x, y } });
+  // Verifiers find an authority by its name, so those of two secrets need two names.
+  const name = `metalraft ${createHash("sha256").update(point).digest("hex").slice(0, 16)}`;
+  return makeAuthority(name, Number.POSITIVE_INFINITY, key);
+}
