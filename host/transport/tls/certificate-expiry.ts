@@ -1,7 +1,9 @@
 /** Notices when a node's certificates end soon. After that, no connection can be made any more. */
 
+import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
-import { certificatesIn } from "./pem.js";
+import { isSignedBy, textOf } from "./own-certificate.js";
+import { certificatesIn, isIntermediate } from "./pem.js";
 
 const DAY_MS = 86_400_000;
 const LOOK_MS = DAY_MS / 24;
@@ -41,13 +43,22 @@ export class CertificateExpiryMonitor {
   }
 }
 
-/** When the node's certificate or the last trusted authority expires, in ms since 1970; infinite if unknown. */
+/**
+ * When a certificate next expires that this node or its clients depend on, in ms since 1970; infinite if unknown. That
+ * is one of the node's own chain, an intermediate without a renewal, or the last of the trusted authorities.
+ */
 export function expiryOf({ ca, cert }: SecureContextOptions): number {
-  const [own = Number.POSITIVE_INFINITY] = endsIn(cert);
-  const authorities = endsIn(ca);
-  return authorities.length === 0 ? own : Math.min(own, Math.max(...authorities));
+  const authorities = certificatesIn(textOf(ca));
+  const chain = certificatesIn(textOf(cert));
+  if (authorities.length === 0) return Math.min(...chain.map(endOf));
+  const [own, ...between] = chain;
+  // Its authority has expired, and so is no longer listed.
+  if (own !== undefined && !isSignedBy(authorities, own, between)) return Date.now();
+  const lastEnd = (certificates: readonly X509Certificate[]) => Math.max(...certificates.map(endOf));
+  const renewedEnd = ({ subject }: X509Certificate) => lastEnd(authorities.filter((one) => one.subject === subject));
+  return Math.min(...chain.map(endOf), ...authorities.filter(isIntermediate).map(renewedEnd), lastEnd(authorities));
 }
 
-function endsIn(pem: SecureContextOptions["ca"]): number[] {
-  return certificatesIn([pem].flat().join("\n")).map(({ validTo }) => Date.parse(validTo));
+function endOf({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
 }

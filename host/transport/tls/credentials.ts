@@ -13,7 +13,8 @@ import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TransportError } from "../../traits/transport.js";
-import { certificatesIn, hasOnlyIntermediates, keyIn, trustAnchors } from "./pem.js";
+import { makeAuthority } from "./certificate.js";
+import { certificatesIn, hasOnlyIntermediates, isValidNow, keyIn, trustAnchors, withoutInvalid } from "./pem.js";
 import { isPem, type PemInput, pemOrPath } from "./pem-input.js";
 import { testHandshake } from "./self-test.js";
 
@@ -43,6 +44,11 @@ export interface LoadedCredentials {
   readonly context: SecureContext;
 }
 
+interface Loaded extends LoadedCredentials {
+  /** The same credentials for the present date; undefined unless an authority has expired or become valid since. */
+  readonly updated: () => Loaded | undefined;
+}
+
 /** A source of credentials: {@link Credentials}, or one without files. */
 export interface CredentialSource {
   /** The credentials for the next connection. */
@@ -68,7 +74,7 @@ const OWN_VERSION = "TLSv1.3";
  */
 export class Credentials implements CredentialSource {
   readonly #options: CredentialsOptions;
-  #loaded: LoadedCredentials;
+  #loaded: Loaded;
   /** A fingerprint of the files, by which a change is detected. Undefined while they are refused. */
   #stamp: string | undefined;
   /** The fingerprint and the reason of the last refusal, which is reported once. */
@@ -127,6 +133,7 @@ export class Credentials implements CredentialSource {
 
   #look(): void {
     this.#lookFrom = performance.now() + LOOK_INTERVAL_MS;
+    this.#followDates();
     const stamp = stampOf(this.#options);
     if (stamp === this.#stamp) return;
     this.#stamp = stamp;
@@ -141,14 +148,23 @@ export class Credentials implements CredentialSource {
     }
   }
 
-  async #useIfSound(loaded: LoadedCredentials, stamp: string): Promise<void> {
+  /** Unlike new files, this is never refused: an expired authority must go, even if it has signed for this node. */
+  #followDates(): void {
+    const updated = this.#loaded.updated();
+    if (updated === undefined) return;
+    this.#loaded = updated;
+    const { ca } = namesOf(this.#options);
+    this.#options.onNotice?.(`an authority in ${ca} has expired or become valid: new connections trust only the valid ones`, false);
+  }
+
+  async #useIfSound(loaded: Loaded, stamp: string): Promise<void> {
     const problem = await checkHandshake(this.#options, loaded);
     if (stamp !== this.#stamp) return;
     if (problem === undefined) this.#use(loaded);
     else this.#refuse(problem);
   }
 
-  #use(loaded: LoadedCredentials): void {
+  #use(loaded: Loaded): void {
     this.#loaded = loaded;
     this.#refusal = undefined;
     this.#options.onNotice?.(`new connections use the new files beside ${namesOf(this.#options).cert}`, false);
@@ -195,38 +211,50 @@ function stampOfFile(file: string): string {
   }
 }
 
-function load(files: CredentialFiles): LoadedCredentials {
+function load(files: CredentialFiles): Loaded {
   if ((files.cert === undefined) !== (files.key === undefined)) {
     throw new TransportError("a certificate and its key belong together: give both, or neither");
   }
   const names = namesOf(files);
-  let options = trustIn(names.ca, read(files.ca));
+  const authorities = read(files.ca);
+  // An authority that is replaced may run out before it is removed.
+  if (!certificatesOf(names.ca, authorities).some(isValidNow)) expectFirst(names.ca, authorities);
+  let own: SecureContextOptions = {};
   if (files.cert !== undefined && files.key !== undefined) {
     const [cert, key] = [read(files.cert), read(files.key)];
     expectFirst(names.cert, cert);
     expectKey(names.cert, cert, names.key, key);
-    options = { ...options, cert, key };
+    own = { cert, key };
   }
   try {
-    return { options, context: createSecureContext({ ...options, minVersion: OWN_VERSION }) };
+    return assemble(authorities, own);
   } catch (error) {
     const reason = reasonOf(error);
     throw new TransportError(`${names.cert} cannot be used for TLS: ${reason}`, { cause: error });
   }
 }
 
-/**
- * The options that trust the authorities in a file's text.
- * @throws {TransportError} unless one of them is valid now
- */
-function trustIn(file: string, text: string): SecureContextOptions {
-  // An authority that is replaced may run out before it is removed.
-  const valid = certificatesOf(file, text).filter((one) => checkDates(file, one) === undefined);
-  if (valid.length === 0) expectFirst(file, text);
+function assemble(authorities: string, own: SecureContextOptions): Loaded {
+  const listed = certificatesIn(authorities);
+  const validity = () => listed.map(isValidNow).join();
+  const loadedWith = validity();
+  const options = { ...trustIn(withoutInvalid(authorities)), ...own };
+  return {
+    options,
+    context: createSecureContext({ ...options, minVersion: OWN_VERSION }),
+    updated: () => (validity() === loadedWith ? undefined : assemble(authorities, own)),
+  };
+}
+
+/** The options that trust the authorities in a text. No runtime checks the dates of every trust anchor. */
+function trustIn(text: string): SecureContextOptions {
+  const authorities = certificatesIn(text);
+  // An empty list would mean the public authorities.
+  if (authorities.length === 0) return { ca: makeAuthority("nobody", 0).certificate };
   const readsTrustSettings = !("Bun" in globalThis || "Deno" in globalThis);
-  if (readsTrustSettings || valid.length === 0 || !hasOnlyIntermediates(text)) return { ca: trustAnchors(text) };
-  // Bun then trusts every listed certificate, even one that is no authority. Deno does not check their dates.
-  return { ca: valid.join("\n"), allowPartialTrustChain: true };
+  if (readsTrustSettings || !hasOnlyIntermediates(text)) return { ca: trustAnchors(text) };
+  // Bun then trusts every listed certificate, even one that is no authority.
+  return { ca: authorities.join("\n"), allowPartialTrustChain: true };
 }
 
 /** @param file its name, or its text already */
@@ -251,14 +279,10 @@ function certificatesOf(file: string, text: string): readonly [X509Certificate, 
 
 /** @throws {TransportError} unless the first certificate of a file is valid now */
 function expectFirst(file: string, text: string): void {
-  const problem = checkDates(file, certificatesOf(file, text)[0]);
-  if (problem !== undefined) throw new TransportError(problem);
-}
-
-function checkDates(file: string, { validFrom, validTo }: X509Certificate): string | undefined {
-  if (Date.parse(validTo) < Date.now()) return `the certificate in ${file} expired on ${validTo}: renew it`;
-  if (Date.parse(validFrom) <= Date.now()) return undefined;
-  return `the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`;
+  const [{ validFrom, validTo }] = certificatesOf(file, text);
+  if (Date.parse(validTo) < Date.now()) throw new TransportError(`the certificate in ${file} expired on ${validTo}: renew it`);
+  if (Date.now() < Date.parse(validFrom))
+    throw new TransportError(`the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`);
 }
 
 /**

@@ -23,13 +23,13 @@ export function expectOwnCertificate({ ca, cert }: SecureContextOptions, id: Nod
   if (problem !== undefined) throw new TransportError(`this is node ${id}, and its certificate is ${problem}`);
   if (ca !== undefined && !isSignedBy(certificatesIn(textOf(ca)), own, between)) {
     throw new TransportError(
-      `this is node ${id}, and its certificate is of an authority that is not among the trusted ones: ` +
+      `this is node ${id}, and its certificate is of an authority that is not among the trusted ones, or has expired: ` +
         "give the file of the authority that signed it, and with the certificate those between the two",
     );
   }
 }
 
-function textOf(pem: SecureContextOptions["cert"]): string {
+export function textOf(pem: SecureContextOptions["cert"]): string {
   return [pem ?? []].flat().map(String).join("\n");
 }
 
@@ -42,7 +42,7 @@ function checkKeyUsage({ keyUsage }: X509Certificate): string | undefined {
 }
 
 /** Whether the signatures lead from a certificate to an authority. */
-function isSignedBy(
+export function isSignedBy(
   authorities: readonly X509Certificate[],
   own: X509Certificate,
   between: readonly X509Certificate[],

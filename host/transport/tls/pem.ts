@@ -18,6 +18,15 @@ export function certificatesIn(text: string): X509Certificate[] {
   });
 }
 
+export function isValidNow({ validFrom, validTo }: X509Certificate): boolean {
+  return Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
+}
+
+/** A text without the certificates that have expired, or are not valid yet. */
+export function withoutInvalid(text: string): string {
+  return text.replace(CERTIFICATE, (pem) => (certificatesIn(pem).every(isValidNow) ? pem : ""));
+}
+
 /** OpenSSL's trust settings, in DER: the certificate is trusted for server and client authentication. */
 const TRUSTED_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070302", "hex");
 
@@ -41,7 +50,11 @@ export function hasOnlyIntermediates(text: string): boolean {
 /** The certificate of one PEM block, if it is an intermediate authority without trust settings of its own. */
 function intermediateIn(pem: string): X509Certificate | undefined {
   const [certificate] = pem.startsWith("-----BEGIN TRUSTED") ? [] : certificatesIn(pem);
-  return certificate?.ca === true && !certificate.checkIssued(certificate) ? certificate : undefined;
+  return certificate !== undefined && isIntermediate(certificate) ? certificate : undefined;
+}
+
+export function isIntermediate(certificate: X509Certificate): boolean {
+  return certificate.ca && !certificate.checkIssued(certificate);
 }
 
 /**
