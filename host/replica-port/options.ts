@@ -103,7 +103,12 @@ export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known:
   checkHandlerOptions({ ...options, calls: calls === false ? [] : calls }, known);
   if (calls === false && authorize !== undefined)
     throw new TypeError("authorize decides only calls, and none are served: give calls too");
-  if (calls !== false && (token ?? authorize) === undefined && !hasTls(options) && isExposed(listenAddress(listen).host)) {
+  if (
+    calls !== false &&
+    (token ?? authorize) === undefined &&
+    !hasTls(options) &&
+    isExposed(listenAddress(listen).host)
+  ) {
     const hint = "give token or tls or authorize, or listen on 127.0.0.1";
     throw new TypeError(`calls on ${listen} would be open to the network: ${hint}`);
   }

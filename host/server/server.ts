@@ -19,7 +19,6 @@ import { isFinal, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { expectTls, mayBeOpen } from "../transport/exposure.js";
 import { Credentials } from "../transport/tls/credentials.js";
 import { type TlsPolicy, tlsPolicyOf } from "../transport/tls/mode.js";
-import { certificateOf } from "./lifecycle/tls-settings.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
 import { toHttpError } from "./api/v1/errors.js";
@@ -37,6 +36,7 @@ import { Joining } from "./lifecycle/joining.js";
 import { createMonitors, type Monitor } from "./lifecycle/monitors.js";
 import { MovedMembers } from "./lifecycle/moved.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
+import { certificateOf } from "./lifecycle/tls-settings.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
 import { effectiveQuota, MAX_MESSAGE_BYTES } from "./service/limits.js";
@@ -440,7 +440,8 @@ export class Server {
   #checkAnonymous(): string | undefined {
     const { http, insecure, tls } = this.#config;
     if (tls?.anonymousClients !== true) return "see metalraft certs";
-    if (this.#machine.space.authStore.isEnabled || this.#mayMissUsers() || mayBeOpen(http.host, insecure)) return undefined;
+    if (this.#machine.space.authStore.isEnabled || this.#mayMissUsers() || mayBeOpen(http.host, insecure))
+      return undefined;
     return "--anonymous-clients applies only after metalraft auth enable, or with --insecure";
   }
 

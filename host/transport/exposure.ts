@@ -16,7 +16,8 @@ export interface PortProtection {
 }
 
 /** The remedy for a Raft port over TCP, and for a server's HTTP port. */
-const TLS_REMEDY = 'give all members one secret from "openssl rand -hex 32" (secret, --secret-file), or certificates (tls, --certs)';
+const TLS_REMEDY =
+  'give all members one secret from "openssl rand -hex 32" (secret, --secret-file), or certificates (tls, --certs)';
 
 /** Whether other computers may reach a socket that listens on this host. A name may come to mean any address. */
 export function isExposed(host: string): boolean {

@@ -17,11 +17,19 @@ import { shellWord } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
+import {
+  DAY_MS,
+  daysOf,
+  holderOf,
+  type Issued,
+  issue,
+  makeAuthority,
+  nodeSubject,
+} from "../../transport/tls/certificate.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
 import { authoritiesOf } from "../../transport/tls/secret.js";
 import { tell, UsageError } from "../process/output.js";
-import { DAY_MS, daysOf, holderOf, type Issued, issue, makeAuthority, nodeSubject } from "../../transport/tls/certificate.js";
 
 export { holderOf };
 
@@ -186,7 +194,10 @@ export function makeCertificatesFrom(secret: string, directory: string, wanted: 
 
 function issueAll(directory: string, signer: X509Certificate, key: KeyObject, wanted: WantedCertificates): string[] {
   const { clients, days, nodes } = wanted;
-  const subjects = [...nodes.map(({ hosts, id }) => nodeSubject(id, hosts, days)), ...clients.map((name) => ({ name, days }))];
+  const subjects = [
+    ...nodes.map(({ hosts, id }) => nodeSubject(id, hosts, days)),
+    ...clients.map((name) => ({ name, days })),
+  ];
   return subjects.flatMap((subject) => write(directory, subject.name, issue(signer, key, subject)));
 }
 

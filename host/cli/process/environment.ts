@@ -13,7 +13,13 @@ export function variable(name: string, environment: NodeJS.ProcessEnv = process.
 export const SECRET_VARIABLE = "METALRAFT_SECRET";
 
 /** The variables that hold the client's credentials. All others of this program configure one node. */
-const CREDENTIALS = [SECRET_VARIABLE, "METALRAFT_SECRET_FILE", "METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"];
+const CREDENTIALS = [
+  SECRET_VARIABLE,
+  "METALRAFT_SECRET_FILE",
+  "METALRAFT_CERTS",
+  "METALRAFT_USER",
+  "METALRAFT_PASSWORD_FILE",
+];
 
 /** The environment for nodes whose flags this process decides. */
 export function withoutNodeSettings(): NodeJS.ProcessEnv {

@@ -60,7 +60,12 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
  */
 function tlsAgain(flags: IdentityFlags, before: NodeStart["tls"]): NodeTlsFlags {
   if (asksForTls(flags) || before === undefined) return {};
-  const { anonymousClients = before.anonymousClients, cert = before.cert, key = before.key, tlsMode = before.mode } = flags;
+  const {
+    anonymousClients = before.anonymousClients,
+    cert = before.cert,
+    key = before.key,
+    tlsMode = before.mode,
+  } = flags;
   const common = { anonymousClients, ...(tlsMode && { tlsMode }) };
   if (before.secret === undefined) return { ca: before.ca, cert, key, ...common };
   if (before.secret.file !== undefined) return { secretFile: before.secret.file, ...common };

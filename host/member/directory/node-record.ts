@@ -35,12 +35,17 @@ const startSchema = v.object({
   /** The HTTP addresses of members, for a node that may not have been added yet. */
   join: v.array(v.string()),
   /** The node's TLS settings; left out without TLS. */
-  tls: v.optional(v.object({
-ca: v.string(), cert: v.string(), key: v.string(),
-/** There if the certificates come from a secret, with the secret's file if it has one. */
-secret: v.optional(v.object({ file: v.optional(v.string()) })),
-mode: v.optional(v.picklist(TLS_MODES)),
-anonymousClients: v.boolean() })),
+  tls: v.optional(
+    v.object({
+      ca: v.string(),
+      cert: v.string(),
+      key: v.string(),
+      /** There if the certificates come from a secret, with the secret's file if it has one. */
+      secret: v.optional(v.object({ file: v.optional(v.string()) })),
+      mode: v.optional(v.picklist(TLS_MODES)),
+      anonymousClients: v.boolean(),
+    }),
+  ),
   /** Whether the operator has allowed ports beyond loopback without TLS. */
   insecure: v.optional(v.boolean()),
   /** The port for metrics and health alone; left out if there is none. */

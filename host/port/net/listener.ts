@@ -12,6 +12,7 @@ import { HttpError, type HttpErrorName } from "../../http/http-error.js";
 import type { HttpRequest, RequestHandler } from "../../http/message.js";
 import { errorResponse, sendResponse } from "../../http/response.js";
 import { checkBrackets, formatAddress, type SocketAddress } from "../../transport/address.js";
+import { type Protocol, sniff } from "../../transport/sniff.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
 import { SYSTEM_RUNTIME } from "../runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
@@ -19,7 +20,6 @@ import { Http1Server } from "./http1/server.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
 import type { RateLimiter } from "./rate-limiter.js";
 import { type ClientSecurity, errorOf, isHealthCheck, isTrusted, refusePlain, refuseTls } from "./security.js";
-import { type Protocol, sniff } from "../../transport/sniff.js";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "./timeouts.js";
 
 /**

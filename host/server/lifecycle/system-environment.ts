@@ -8,8 +8,8 @@ import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
 import type { SeenAt } from "../../transport/names.js";
-import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { emptyStats } from "../../transport/tcp/context.js";
+import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { RpcClient } from "../../transport/udp/rpc-client.js";
 import type {

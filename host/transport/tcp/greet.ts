@@ -40,7 +40,9 @@ export async function greet(
       });
       socket.setTimeout(TIMEOUT_MS, () => fail(`no node responds there within ${TIMEOUT_MS} ms`));
       socket.on("error", reject);
-      socket.on("close", () => fail("it closed the connection without a hello: give all members the same secret or tls"));
+      socket.on("close", () =>
+        fail("it closed the connection without a hello: give all members the same secret or tls"),
+      );
       socket.on("data", (chunk) => {
         if (decoder.push(chunk) !== undefined) fail("no node listens there");
       });

@@ -28,7 +28,10 @@ export class Listener {
     this.#server = createServer({ noDelay: true, keepAlive: true });
     this.#server.maxConnections = context.limits.maxConnections;
     const secured = accepting && this.#secured(context, accept, accepting);
-    this.#server.on("connection", secured === undefined ? accept : isRequired ? secured : either(context, accept, secured));
+    this.#server.on(
+      "connection",
+      secured === undefined ? accept : isRequired ? secured : either(context, accept, secured),
+    );
     this.#server.on("drop", (from) => {
       context.stats.turnedAway += 1;
       const origin = from === undefined ? "an unknown address" : originOf(from as Socket);
@@ -38,11 +41,7 @@ export class Listener {
   }
 
   /** Accepts only peers with a trusted certificate. Its name is checked against their hello. */
-  #secured(
-    context: TcpContext,
-    accept: Accept,
-    credentials: CredentialSource,
-  ): Accept {
+  #secured(context: TcpContext, accept: Accept, credentials: CredentialSource): Accept {
     const refuse = (origin: string, reason: string) => {
       context.stats.refused += 1;
       this.#gate.tell("refused", `connection from ${origin}: ${reason}`);

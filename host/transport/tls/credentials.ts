@@ -154,7 +154,10 @@ export class Credentials implements CredentialSource {
     if (updated === undefined) return;
     this.#loaded = updated;
     const { ca } = namesOf(this.#options);
-    this.#options.onNotice?.(`an authority in ${ca} has expired or become valid: new connections trust only the valid ones`, false);
+    this.#options.onNotice?.(
+      `an authority in ${ca} has expired or become valid: new connections trust only the valid ones`,
+      false,
+    );
   }
 
   async #useIfSound(loaded: Loaded, stamp: string): Promise<void> {
@@ -280,9 +283,12 @@ function certificatesOf(file: string, text: string): readonly [X509Certificate, 
 /** @throws {TransportError} unless the first certificate of a file is valid now */
 function expectFirst(file: string, text: string): void {
   const [{ validFrom, validTo }] = certificatesOf(file, text);
-  if (Date.parse(validTo) < Date.now()) throw new TransportError(`the certificate in ${file} expired on ${validTo}: renew it`);
+  if (Date.parse(validTo) < Date.now())
+    throw new TransportError(`the certificate in ${file} expired on ${validTo}: renew it`);
   if (Date.now() < Date.parse(validFrom))
-    throw new TransportError(`the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`);
+    throw new TransportError(
+      `the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`,
+    );
 }
 
 /**

@@ -62,7 +62,10 @@ function authorityOf(secret: string): Issued {
   // One byte for the format, and then both coordinates.
   const point = curve.getPublicKey();
   const [x, y] = [point.toString("base64url", 1, 33), point.toString("base64url", 33)];
-  const key = createPrivateKey({ format: "jwk", key: { kty: "EC", crv: "P-256", d: scalar.toString("base64url"), x, y } });
+  const key = createPrivateKey({
+    format: "jwk",
+    key: { kty: "EC", crv: "P-256", d: scalar.toString("base64url"), x, y },
+  });
   // Verifiers find an authority by its name, so those of two secrets need two names.
   const name = `metalraft ${createHash("sha256").update(point).digest("hex").slice(0, 16)}`;
   return makeAuthority(name, Number.POSITIVE_INFINITY, key);

@@ -45,10 +45,13 @@ it("derives the same authority in every release", () => {
   expect(authoritiesOf("0123456789abcdef0123456789abcdef").signer.subject).toBe("CN=metalraft 78b1849d8685633d");
 });
 
-it.each(["", "hunter2", "x".repeat(31), `${"x".repeat(32)},hunter2`, 7])("refuses the secret %j without quoting it", (bad) => {
-  const start = () => newNode(1, { secret: bad as string });
-  expect(start).toThrow(/^the secret (has fewer than 32 characters|is not a string): generate one with "[\w -]+"$/);
-});
+it.each(["", "hunter2", "x".repeat(31), `${"x".repeat(32)},hunter2`, 7])(
+  "refuses the secret %j without quoting it",
+  (bad) => {
+    const start = () => newNode(1, { secret: bad as string });
+    expect(start).toThrow(/^the secret (has fewer than 32 characters|is not a string): generate one with "[\w -]+"$/);
+  },
+);
 
 it("refuses options that contradict each other", () => {
   expect(() => newNode(1, { secret, tls: new TestAuthority().credentials(1) })).toThrow("give only one of them");

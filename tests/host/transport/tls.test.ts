@@ -7,8 +7,8 @@ import { connect as connectPlainly } from "node:net";
 import { join } from "node:path";
 import { connect, createSecureContext } from "node:tls";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { issue, makeAuthority } from "../../../host/transport/tls/certificate.js";
 import { Dialer } from "../../../host/transport/dialer.js";
+import { issue, makeAuthority } from "../../../host/transport/tls/certificate.js";
 import { type CredentialSource, Credentials } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";
 import { bytesOf, cleanUp, link, newNode, startNode } from "./peers.js";
@@ -233,10 +233,11 @@ it("refuses files that fail a handshake, when they are replaced and at the start
   const credentials = authority.credentials(1, (message) => notices.push(message));
   await startNode(1, { tls: credentials });
   const before = credentials.current;
-  // The signatures fit and the file has a valid authority, but the one that signed has expired.
+  // The signatures fit, and only OpenSSL's clock shows that the authority has expired.
   const { ca, key } = authority.files("ca");
   const expired = makeAuthority("metalraft", -0.01, createPrivateKey(readFileSync(key)));
   writeFileSync(ca, `${expired.certificate}${makeAuthority("other", 1).certificate}`);
+  vi.spyOn(Date, "now").mockReturnValue(Date.now() - 1_800_000);
   vi.spyOn(performance, "now").mockReturnValue(performance.now() + 60_000);
   expect(credentials.current).toBe(before);
   await vi.waitFor(() => expect(notices.join()).toMatch(/would refuse the certificate.*expired.*stays in use/));

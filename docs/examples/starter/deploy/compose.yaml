@@ -15,7 +15,7 @@ name: app
 
 x-settings: &settings
   MEMBERS: 1=member-1:7001,2=member-2:7001,3=member-3:7001
-  # Without TLS, every container on this network can act as a member. Never publish this port.
+  CLUSTER_SECRET: ${CLUSTER_SECRET:?put the output of "openssl rand -hex 32" into deploy/.env}
   LISTEN: 0.0.0.0:7001
   DATA: /data
 

@@ -4,7 +4,7 @@
  * An empty variable normally counts as unset. These must not be empty, because that would silently select other data or
  * turn off encryption.
  */
-const NEVER_EMPTY = ["DATA", "MEMBERS", "TLS"];
+const NEVER_EMPTY = ["DATA", "MEMBERS", "CLUSTER_SECRET", "TLS"];
 
 /** Reads a variable without the quotes and spaces around it, which Docker's environment files keep. */
 function readVariable(name: string): string | undefined {
@@ -19,7 +19,7 @@ function readVariable(name: string): string | undefined {
 /** Read your own settings from here too, instead of from process.env. */
 export const env = new Proxy<NodeJS.ProcessEnv>({}, { get: (_, name) => readVariable(String(name)) });
 const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = env;
-const { NODE_ENV, PORT = "3000", WEBHOOK } = env;
+const { CLUSTER_SECRET, NODE_ENV, PORT = "3000", TLS_MODE, WEBHOOK } = env;
 
 function parseMembers(text: string) {
   const members: Record<string, string> = {};
@@ -60,7 +60,9 @@ export const settings = {
     members: MEMBERS === undefined ? undefined : parseMembers(MEMBERS),
     address: ADDRESS,
     listen: LISTEN,
+    secret: CLUSTER_SECRET,
     tls: TLS,
+    tlsMode: TLS_MODE as "accept" | "dial" | undefined,
     join: JOIN,
     replaces: REPLACES ? Number(REPLACES) : undefined,
     restore: RESTORE,

@@ -5,8 +5,8 @@ import { chmodSync, chownSync, copyFileSync, readFileSync, rmSync, statSync, wri
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { certsCommand } from "../../../../host/cli/admin/certs.js";
-import { makeAuthority } from "../../../../host/transport/tls/certificate.js";
 import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
+import { makeAuthority } from "../../../../host/transport/tls/certificate.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { newNode } from "../../transport/peers.js";
 

@@ -114,7 +114,9 @@ test("refuses a certificate that has expired", async () => {
 
 test("serves everybody if told so", async () => {
   const own = authority();
-  const port = await startSecure(own, { security: { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => undefined } });
+  const port = await startSecure(own, {
+    security: { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => undefined },
+  });
   expect(await ask(port, own)).toBe("200 served");
 });
 
