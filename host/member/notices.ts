@@ -19,6 +19,10 @@ export interface MemberNotice {
     | "join-failed"
     /** The list of initial members names some that the cluster does not have. */
     | "members-ignored"
+    /** A peer was first started with other members than this one. */
+    | "members-differ"
+    /** This empty member waits for listed members, without which it creates no cluster. */
+    | "members-missing"
     /** The cluster has recorded this member's new address. */
     | "moved"
     /** The cluster cannot record this member's new address. */

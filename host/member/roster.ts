@@ -6,6 +6,9 @@
  * asked every member that it can reach, none knows another id for it, and a majority has stored this one. It goes on asking the others. So the loss is
  * noticed at once if any member that knows is up, and otherwise when the first of them returns.
  *
+ * A majority of empty members may only have lost their disks. So a new cluster needs all of its listed members, with
+ * equal lists (first-list.ts). A majority is enough only for a member that has seen that its cluster has begun.
+ *
  * Raft elects a leader with all committed entries only if a majority has them. After an edit of the list of members, or after a recovery, a majority
  * may be empty. So an empty member that meets the data notes how long a leader's log must be, and helps no candidate with a shorter one.
  *
@@ -20,11 +23,16 @@ import type { NodeId } from "../traits/transport.js";
 import { identitiesMatch } from "../transport/cluster-identity.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
+import { compareLists, type FirstList, firstListOf, missingMembersNotice } from "./first-list.js";
+import type { MemberNotice } from "./notices.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
 /** A peer that may lack peer requests counts as mute after this many without a response, in one election timeout. */
 const MAX_SILENT_REQUESTS = 3;
+
+/** The election timeouts for which a majority waits for the other listed members, before it reports them. */
+const QUIET_TIMEOUTS = 3;
 
 /** The longest pause between two attempts to connect, in ms. It is below the election timeout, which an empty founder waits for a call. */
 export const MAX_REDIAL_MS = 800;
@@ -35,13 +43,15 @@ interface Description<Program> {
   readonly release: Program;
   /**
    * The members of the responder's cluster, if it knows of a committed entry, or has a log and does not list the
-   * sender. Release 0.2.0 leaves them out.
+   * sender.
    */
   readonly members?: readonly NodeId[] | undefined;
   /** The index that a leader's log must reach. Sent only with `members`, if they include the member that asked. */
   readonly minLeaderIndex?: number | undefined;
-  /** The cluster's identity, for transports that compare none. Release 0.2.0 leaves it out. */
+  /** The cluster's identity, for transports that compare none. */
   readonly identity?: bigint;
+  /** The responder's initial members, until its log has a configuration. */
+  readonly firstList?: FirstList | undefined;
 }
 
 export interface RosterOptions<Program> {
@@ -55,7 +65,7 @@ export interface RosterOptions<Program> {
   readonly identity?: () => bigint;
   /** Whether a leader accepts an empty directory for a learner, which no majority relies on. */
   readonly readmitsLearners?: boolean;
-  /** Whether a peer may be up and never respond: a board, or a release without peer requests. */
+  /** Whether a peer may be up and never respond: a board. */
   readonly mayBeMute?: ((peer: NodeId) => boolean) | undefined;
 }
 
@@ -103,7 +113,10 @@ export class Roster<Program> {
   #wake = new AbortController();
   /** Whether the log was empty at the start; undefined until {@link begin}. */
   #log: "empty" | "present" | undefined;
-  #hasReportedCluster = false;
+  /** The time since which a majority has confirmed this member. */
+  #majoritySince: number | undefined;
+  /** The messages of the notices so far. Each round finds their causes again. */
+  readonly #reported = new Set<string>();
 
   constructor(context: ClusterContext, options: RosterOptions<Program>, admission: Admission) {
     const { signal } = context;
@@ -158,7 +171,7 @@ export class Roster<Program> {
   }
 
   /**
-   * Asks the peers that have not confirmed yet, and admits this member to Raft if they make a majority with it.
+   * Asks the peers that have not confirmed yet, and admits this member to Raft if enough have.
    * @throws {LostDataError}
    */
   async round(peers: readonly NodeId[] = this.peers()): Promise<void> {
@@ -173,7 +186,9 @@ export class Roster<Program> {
     if (peer !== undefined) return this.#refuse(peer);
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
-    if (hasMajority || callers.some((peer) => this.#isSettled(peer))) this.#admission.admit();
+    const missing = this.#hasBegun ? [] : peers.filter((peer) => !this.#isSettled(peer));
+    if ((hasMajority && missing.length === 0) || callers.some((peer) => this.#isSettled(peer))) this.#admission.admit();
+    else if (hasMajority) this.#reportMissing(missing);
   }
 
   /**
@@ -227,6 +242,12 @@ export class Roster<Program> {
     return this.#log === "empty";
   }
 
+  /** Whether the cluster is known to have begun: this member has a log, joins, has met data, or is called by an admitted peer. */
+  get #hasBegun(): boolean {
+    const isCalled = this.#caller !== undefined && this.#isSettled(this.#caller);
+    return !this.#isNew || this.#options.joins || (this.#context.record.facts.minLeaderIndex ?? 0) > 0 || isCalled;
+  }
+
   #isSettled(peer: NodeId): boolean {
     return this.#confirmed.has(peer) || this.#mute.has(peer);
   }
@@ -243,6 +264,18 @@ export class Roster<Program> {
     this.#admission.refuse();
     if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
     throw new LostDataError(id, `member ${peer} knows this id with a different data directory`, this.isRestoring);
+  }
+
+  #reportMissing(missing: readonly NodeId[]): void {
+    const { electionTimeout, id, runtime, transport } = this.#context;
+    this.#majoritySince ??= runtime.now();
+    if (!transport.isOpen && runtime.now() - this.#majoritySince >= QUIET_TIMEOUTS * electionTimeout)
+      this.#report(missingMembersNotice(id, missing, this.isRestoring));
+  }
+
+  #report(notice: MemberNotice): void {
+    if (!this.#reported.has(notice.message)) this.#context.notice(notice);
+    this.#reported.add(notice.message);
   }
 
   async #noteLog(): Promise<void> {
@@ -263,7 +296,9 @@ export class Roster<Program> {
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
     const minLeaderIndex = members?.includes(from) === true ? record.facts.minLeaderIndex : undefined;
-    return { storages: this.#storages, release, members, minLeaderIndex, identity: this.#restore.identity() };
+    const identity = this.#restore.identity();
+    const firstList = running ? firstListOf(node) : undefined;
+    return { storages: this.#storages, release, members, minLeaderIndex, identity, firstList };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
@@ -284,13 +319,15 @@ export class Roster<Program> {
     if (!this.#options.joins && node.status.lastIndex === 0) {
       // A cluster that does not list this member must not store its id: it may join later, with another directory.
       const found = await this.#request(peer, {});
-      if (found === undefined || !(await this.#isListedBy(peer, found))) return found?.storages[id];
+      const isAccepted = found && (await this.#isListedBy(peer, found)) && this.#hasListOf(peer, found);
+      if (!isAccepted) return found?.storages[id];
     }
     const response = await this.#request(peer, this.#storages);
     if (response === undefined) return undefined;
     const known = response.storages[id];
     if (provesLoss(known, record.facts.storages[id], this.#isNew)) return known;
     if (this.#isNew) await this.#requireIndex(response.minLeaderIndex ?? 0);
+    else this.#hasListOf(peer, response);
     const isStored = await succeeds(this.#merge(response.storages, peer, true));
     if (isStored && known !== undefined) this.#confirmed.add(peer);
     return known;
@@ -298,18 +335,31 @@ export class Roster<Program> {
 
   /** Whether a peer's cluster, if it has one, lists this member. It also notes that such a cluster exists. */
   async #isListedBy(peer: NodeId, { members }: Description<Program>): Promise<boolean> {
-    const { id, notice } = this.#context;
+    const { id } = this.#context;
     if (members === undefined) return true;
     await this.#requireIndex(1);
     if (members.includes(id)) return true;
-    if (!this.#hasReportedCluster) {
-      const message =
-        `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, ` +
-        "which is empty, creates " +
-        "no second one: empty its directory, and start it with join in place of the list of members";
-      notice({ kind: "cluster-exists", message });
+    const message =
+      `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, which is ` +
+      "empty, creates no second one: empty its directory, and start it with join in place of the list of members";
+    this.#report({ kind: "cluster-exists", message });
+    return false;
+  }
+
+  /**
+   * Whether a peer has the same initial members. If not, it reports that: while neither has data, either list may be the
+   * wrong one, and if both have, a refusal would stop a running cluster.
+   * @throws {RangeError} if only this member is empty, so that its list is the wrong one
+   */
+  #hasListOf(peer: NodeId, { firstList, members }: Description<Program>): boolean {
+    const { id, node } = this.#context;
+    const message = compareLists({ id, list: firstListOf(node) }, { id: peer, list: firstList }, this.#isNew);
+    if (message === undefined) return true;
+    if (this.#isNew && members !== undefined) {
+      this.#admission.refuse();
+      throw new RangeError(message);
     }
-    this.#hasReportedCluster = true;
+    this.#report({ kind: "members-differ", message });
     return false;
   }
 

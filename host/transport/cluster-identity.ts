@@ -58,8 +58,8 @@ export function isIdentityMismatch(reason: string | undefined): boolean {
 export function withClusterHint(reason: string): string {
   if (!isIdentityMismatch(reason)) return `${reason}: check the addresses of the peers, and the cluster's name`;
   return (
-    `${reason}. Members that start with empty directories may create a second cluster: one alone without join, or a ` +
-    "majority with restore still set. The first cluster may be the smaller one, so tell them apart by their data. " +
+    `${reason}. Members that start with empty directories may create a second cluster: one alone without join, or ` +
+    "all that a list names. The first cluster may be the smaller one, so tell them apart by their data. " +
     "To save the commands that the second cluster has acknowledged, end its members with kill -9, and " +
     'list them with "metalraft inspect DIRECTORY --from 1 --json". Review each one before you send it to the first ' +
     "cluster: its ids may name other records there, and the commands of timers and outboxes must be left out. " +

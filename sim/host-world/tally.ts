@@ -66,6 +66,8 @@ const SERVER_PROBES: readonly string[] = [
   "servers recovered with a loss",
   "mix-ups refused",
   "second clusters noticed",
+  "empty majorities that wait",
+  "lists that differ",
   "old pods returned after a restore",
   "servers moved",
   "single servers moved",

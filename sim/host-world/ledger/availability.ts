@@ -7,6 +7,7 @@ import type { LedgerContext, LedgerHost } from "./host.js";
 export function findException(world: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
   const { defects, members, operator } = world;
   if (operator.isRunning("a disaster")) return "the cluster is being recovered";
+  if (majority.every(({ up }) => up?.node.status.lastIndex === 0)) return "a first start needs all members";
   const { skippedOn } = operator.fatalCommands;
   if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
     return "a command ends the process, and is skipped only on members that are away";

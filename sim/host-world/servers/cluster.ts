@@ -6,6 +6,7 @@ import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import type { NodeStatus } from "../../../host/node/status.js";
 import { isWitness } from "../../../host/port/cluster/served-node.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import { shuffled } from "../../base/random.js";
 import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
@@ -129,21 +130,32 @@ export abstract class SimCluster {
     });
   }
 
-  /** Restarts a member on an empty volume for a while, unless the operator is busy. It must take no part. */
+  /**
+   * Restarts a member on an empty volume for a while, unless the operator is busy. Or all members lose power, and a
+   * majority returns first, without its volumes. No empty member may take part.
+   */
   emptyVolume(): void {
     this.#work("an empty volume", async () => {
       const { root, wanted, world } = this;
-      const host = wanted[root.random.below(wanted.length)] as ServerHost;
-      if (wanted.length < 2 || !this.asksWhenEmpty(host)) return;
+      const isMajority = wanted.length >= 3 && root.random.oneIn(2);
+      const others = shuffled(wanted, root.random);
+      const emptied = others.splice(0, isMajority ? (wanted.length >> 1) + 1 : 1);
+      if (wanted.length < 2 || !emptied.every((host) => this.asksWhenEmpty(host))) return;
       await this.until(() => wanted.every(({ up }) => up?.isKnownToAll));
-      world.faults.count("empty-volume", () => `node ${host.id} returns with an empty volume`);
-      const mount = host.unmount();
-      for (let ms = root.random.below(MAX_UNMOUNTED_MS); ms > 0; ms -= POLL_MS) {
+      if (!world.faults.on) return;
+      world.faults.count("empty-volume", () => `the volumes of nodes ${emptied.map(({ id }) => id)} are not mounted`);
+      for (const host of isMajority ? others : []) host.switchOff();
+      const mounts = emptied.map((host) => host.unmount());
+      for (let ms = root.random.below(MAX_UNMOUNTED_MS); ms > 0 && world.faults.on; ms -= POLL_MS) {
         await world.sleep(POLL_MS);
-        if ((host.endpoint?.server.status.term ?? 0) > 0)
-          world.violate("members", `node ${host.id} has lost its data, and takes part under its id`);
+        const active = emptied.find(({ endpoint }) => (endpoint?.server.status.term ?? 0) > 0);
+        if (active !== undefined)
+          world.violate("members", `node ${active.id} has lost its data, and takes part under its id`);
+        if (emptied.some(({ process }) => process?.events.has("members-missing")))
+          world.probe("empty majorities that wait");
       }
-      mount();
+      for (const mount of mounts) mount();
+      for (const host of isMajority ? others : []) host.switchOn();
     });
   }
 
@@ -185,6 +197,7 @@ export abstract class SimCluster {
     if (this.#task === "a disaster") return "the cluster is being recovered";
     const nodes = majority.flatMap(({ up }) => up?.node ?? []);
     const lastIndex = Math.max(...nodes.map(({ status }) => status.lastIndex));
+    if (lastIndex === 0 && nodes.length === majority.length) return "a first start needs all members";
     const canLead = nodes.some((node) => node.status.lastIndex === lastIndex && !isWitness(node));
     return canLead || nodes.length < majority.length ? undefined : "only a witness has the last entry";
   }

@@ -16,7 +16,7 @@ import { memberSpecOf, VOLUME_PATH } from "./settings.js";
 
 const MEMBERS = [1, 2, 3].map((id) => memberSpecOf(id, false));
 const POLL_MS = 200;
-/** The ms in which two of three initial members usually elect a leader. */
+/** The ms in which two admitted members usually elect a leader. */
 const ELECTION_MS = 3000;
 const BOOTSTRAP_MS = 12_000;
 const MICROSECONDS = 1000;
@@ -27,6 +27,7 @@ export class EditedList {
   readonly #owner: ServerHost;
   readonly #strangers: readonly [ServerHost, ServerHost];
   #listed = MEMBERS.slice(0, 1);
+  #listedByStrangers = MEMBERS;
   /** The error with which the member with the data has last stopped. */
   #refusal = "";
   /** Runs once, when the next server has started. */
@@ -91,10 +92,11 @@ export class EditedList {
     }
   }
 
-  /** Lets the empty members connect while the one with the data is paused, and get an identity afterwards. */
+  /** Lets the empty members found a cluster of their own, while the one with the data is paused. */
   async #foundSecondCluster(): Promise<void> {
     const { world } = this;
     const owner = this.#owner;
+    this.#listedByStrangers = MEMBERS.slice(1);
     if (!world.random.oneIn(4)) owner.tool = forgetIdentity;
     this.#onStart = () => {
       owner.pause(world.queue.now + BOOTSTRAP_MS * MICROSECONDS);
@@ -109,9 +111,10 @@ export class EditedList {
   }
 
   async #serve(process: ServerProcess, id: number): Promise<void> {
-    const members = id === 1 ? MEMBERS.slice(0, 1) : MEMBERS;
+    const members = id === 1 ? MEMBERS.slice(0, 1) : this.#listedByStrangers;
+    const listed = id === 1 ? this.#listed : members;
     try {
-      await process.serve({ id, data: VOLUME_PATH, origin: "first", members, listed: this.#listed }, () => {
+      await process.serve({ id, data: VOLUME_PATH, origin: "first", members, listed }, () => {
         this.#onStart?.();
         this.#onStart = undefined;
         return undefined;

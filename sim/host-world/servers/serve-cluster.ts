@@ -36,6 +36,8 @@ export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
   /** The machines whose flags bootstrap a cluster of one. */
   readonly #loneFounders = new Set<ServerHost>();
+  /** The machines whose flags have a wrong list of the initial members, with that list. */
+  readonly #wrongLists = new Map<ServerHost, readonly Member[]>();
   /** The ids that the operator has begun to remove. Their machines stay wanted until they are retired. */
   readonly #leaving = new Set<number>();
   /** The members for the flag `--moved`, until the cluster has the new addresses. */
@@ -52,13 +54,30 @@ export class ServeCluster extends SimCluster {
     const { random } = this.root;
     const late = hosts.length >= 3 && random.oneIn(LATE_ONE_IN) ? hosts.pop() : undefined;
     for (const host of hosts) host.start();
-    if (late !== undefined) this.world.spawn(this.world.sleep(random.below(MAX_LATE_MS)).then(() => late.start()));
+    if (late !== undefined) this.world.spawn(this.#startLate(late, members));
     const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
     // The command may outlast the next task, and must not undo its removals or its move.
     const isWanted = ({ id, raft }: NewMember) =>
       !this.#leaving.has(id) && this.wanted.some((host) => this.#members.get(host)?.raft === raft);
     if (joiners.length > 0)
       this.world.spawn(this.#reconcile(() => (found) => present(joiners.filter(isWanted))(found)));
+  }
+
+  /** Starts the last initial member late, or first with a wrong list of members. Until then, nobody may take part. */
+  async #startLate(host: ServerHost, members: readonly Member[]): Promise<void> {
+    const { root, world } = this;
+    const own = this.#members.get(host) as Member;
+    const withWitness = members.map((member) => ({ ...member, witness: member === own }));
+    const wrong = [withWitness, members.slice(1), undefined][root.random.below(3)];
+    if (wrong !== undefined) this.#wrongLists.set(host, wrong);
+    if (wrong !== undefined) host.start();
+    await world.sleep(root.random.below(MAX_LATE_MS));
+    const active = this.hosts.find(({ endpoint }) => (endpoint?.server.status.term ?? 0) > 0);
+    if (active !== undefined) world.violate("bootstrap", `node ${active.id} takes part before all members agree`);
+    if (host.process?.events.has("members-differ")) world.probe("lists that differ");
+    this.#wrongLists.delete(host);
+    host.end("kill");
+    host.start();
   }
 
   /** Adds a witness, removes it, or replaces a member. Or several operators add learners. */
@@ -205,16 +224,18 @@ export class ServeCluster extends SimCluster {
     backup: Backup | undefined,
   ): ServerHost {
     let unrestored = backup;
-    const host = this.addHost(parseAddress(member.raft).host, async (process) => {
+    const host: ServerHost = this.addHost(parseAddress(member.raft).host, async (process) => {
       if (unrestored !== undefined) {
         // An interrupted restore says: empty the directory, and give the command again.
         await deleteTree(process.fileSystem, VOLUME_PATH);
         await restoreBackup(process, unrestored, VOLUME_PATH, member);
         unrestored = undefined;
       }
+      const members = this.#wrongLists.get(host) ?? config.members;
       await process.serve({
         ...config,
-        listed: config.members,
+        members,
+        listed: members,
         moved: this.#moved,
         id: member.id,
         data: VOLUME_PATH,

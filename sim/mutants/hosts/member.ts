@@ -7,6 +7,7 @@ const REPLICAS = { tests: ["tests/host/member/replicas.test.ts"] } as const;
 const SERVER_WORLDS = { servers: true, tests: ["tests/sim/host-world/servers.test.ts"] } as const;
 const REPLICA_WORLDS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
 const SLOW_RECORD = { tests: ["tests/host/replica/cluster.test.ts"], title: "stored its id" } as const;
+const FIRST_START = { servers: true, replicas: true, tests: ["tests/host/member/first-start.test.ts"] } as const;
 const RECOVERY = { tests: ["tests/host/recovery/stopped-member.test.ts"] } as const;
 
 export const MEMBER_MUTANTS: readonly HostMutant[] = [
@@ -24,9 +25,48 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/member/roster.ts",
     text: "this.#requireIndex(1)",
     instead: "this.#requireIndex(0)",
+    tests: FIRST_START.tests,
+  },
+  {
+    name: "member-founds-with-a-majority",
+    rule: "A new cluster needs all of its listed members.",
+    file: "host/member/roster.ts",
+    text: "hasMajority && missing.length === 0",
+    instead: "hasMajority",
+    ...FIRST_START,
+  },
+  {
+    name: "member-waits-for-all-after-the-start",
+    rule: "An empty member needs only a majority once an admitted peer calls it.",
+    file: "host/member/roster.ts",
+    text: "> 0 || isCalled;",
+    instead: "> 0 || (isCalled && false);",
+    tests: FIRST_START.tests,
+  },
+  {
+    name: "member-accepts-another-list",
+    rule: "Empty members whose first lists differ refuse each other.",
+    file: "host/member/first-list.ts",
+    text: "if (ours === theirs) return undefined;",
+    instead: "if (ours === theirs || isEmpty) return undefined;",
+    ...FIRST_START,
+  },
+  {
+    name: "member-ignores-a-witness-in-the-list",
+    rule: "First lists are compared with their roles.",
+    file: "host/member/first-list.ts",
+    text: '" (witness)"',
+    instead: '""',
     servers: true,
-    title: "a list that grows",
-    ...TABLE,
+    tests: FIRST_START.tests,
+  },
+  {
+    name: "member-with-data-refuses-another-list",
+    rule: "A member with a log keeps running although a peer has another first list.",
+    file: "host/member/roster.ts",
+    text: "this.#isNew && members !== undefined",
+    instead: "members !== undefined",
+    tests: FIRST_START.tests,
   },
   {
     name: "member-confirms-before-it-has-stored",

@@ -103,12 +103,18 @@ rule(
   },
 );
 
-rule("a new cluster starts with a bare majority", {}, async (site) => {
-  await site.place(3);
-  await site.found(1, 2);
-  await site.start(3);
-  expect(await site.read(3)).toBe(10);
-});
+rule(
+  "a new cluster waits for all listed members",
+  { ...NO_ROSTER, "board member": "a silent peer is taken for a board, which keeps no roster" },
+  async (site) => {
+    await site.place(1, 2, 3);
+    await site.launch(1, 2);
+    await site.reported(1, /^members-missing$/);
+    expect(site.leaders).toEqual([]);
+    await site.start(3);
+    await site.onLeader((leader) => leader.write(10));
+  },
+);
 
 rule("every other kind and a plain node refuse its directory, and write nothing", {}, async (site) => {
   await site.found(1);

@@ -26,7 +26,7 @@ test("a list that grows from one to three is refused; an earlier release's direc
 
   rmSync(join(cluster.data(1), "roster.json"));
   await serve([1, 2, 3]);
-  for (const id of [2, 3]) cluster.startNode(id);
+  for (const id of [2, 3]) cluster.startNode(id, { first: [2, 3] });
   await put(2);
   expect(await cluster.startNode(1).ended).toMatchObject({ code: 1 });
   expect(log()).toContain("belongs to a second cluster");

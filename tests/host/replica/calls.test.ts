@@ -41,7 +41,7 @@ describe("commands", () => {
     const cluster = new VirtualCluster(3);
     const added = (await cluster.start(journal, 1)).commands.add("early");
     await cluster.sleep(3000);
-    await cluster.start(journal, 2);
+    for (const id of [2, 3]) await cluster.start(journal, id);
     expect(await cluster.settle(added)).toBe(1);
   });
 

@@ -98,6 +98,16 @@ describe("joining and leaving", () => {
 });
 
 describe("a member that lost its data", () => {
+  /** Leaves members 1 and 2 with the logs of a cluster that began without member 3. Their next lists will name it. */
+  async function foundWithoutThird(cluster: VirtualCluster): Promise<void> {
+    const members = [1, 2].map((id) => ({ id, address: `virtual:${id}` }));
+    const [one, two] = await cluster.settle(Promise.all([1, 2].map((id) => cluster.open(journal, id, { members }))));
+    await cluster.settle(Promise.all([one?.commands.add("a"), two?.queries.lines()]));
+    // A clean stop would store the two as the members, in a snapshot.
+    for (const id of [1, 2]) await cluster.settle(cluster.member(id).node.stop());
+    await cluster.stopAll();
+  }
+
   it("is refused by members that have no leader", async () => {
     const cluster = new VirtualCluster(3);
     await cluster.settle(Promise.all((await cluster.startAll(journal)).map((replica) => replica.stop())));
@@ -127,11 +137,8 @@ describe("a member that lost its data", () => {
       durable = text;
     };
     const recordWith = (text?: string) => ({ record: new ReplicaRecord({ read: () => text, write }, "journal", 2) });
-    const [one, two] = await cluster.settle(
-      Promise.all([cluster.open(journal, 1), cluster.open(journal, 2, recordWith())]),
-    );
-    await cluster.settle(two.commands.add("a"));
-    await cluster.settle(one.stop());
+    await foundWithoutThird(cluster);
+    const two = await cluster.start(journal, 2, recordWith(cluster.disks.get(2)?.record));
     const three = await cluster.start(journal, 3);
     await cluster.settle(two.commands.add("needs member 3"));
     const afterPowerFailure = recordWith(durable);
@@ -149,17 +156,14 @@ describe("a member that lost its data", () => {
       await cluster.sleep(500);
       await cluster.settle(Promise.all(pair.map((replica) => replica.stop())));
     }
-    const [one] = await cluster.settle(
-      Promise.all([cluster.open(journal, 1), cluster.open(journal, 2), cluster.open(journal, 3)]),
-    );
-    expect(await cluster.settle(one.commands.add("a"))).toBe(1);
+    const members = [1, 2, 3].map((id) => ({ id, address: `virtual:${id}` }));
+    const [one] = await cluster.settle(Promise.all(members.map(({ id }) => cluster.open(journal, id, { members }))));
+    expect(await cluster.settle(one?.commands.add("a") as Promise<number>)).toBe(1);
   });
 
   it("is not mistaken for an initial member that comes late", async () => {
     const cluster = new VirtualCluster(3);
-    const [one, two] = await cluster.settle(Promise.all([cluster.open(journal, 1), cluster.open(journal, 2)]));
-    await cluster.settle(Promise.all([one.commands.add("a"), two.queries.lines()]));
-    await cluster.settle(Promise.all([one.stop(), two.stop()]));
+    await foundWithoutThird(cluster);
     await cluster.start(journal, 1);
     expect(await cluster.settle((await cluster.start(journal, 3)).commands.add("b"))).toBeGreaterThan(0);
   });

@@ -54,7 +54,7 @@ describe("no rule is broken in runs that reach", () => {
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["snapshots loaded beside idle watches"], "lag:3,kill,drop,delay", { users: true, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
-    [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
+    [["empty volumes refused", "empty majorities that wait"], "empty-volume:10,kill,partition", {}],
     [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
     [["servers recovered with a loss"], "disaster:5", {}, { snapshotEntries: 0 }],
     [["mix-ups refused"], "mix-up,power,lost", {}],
@@ -171,7 +171,7 @@ it("a new cluster that waits for a silent member sends little more than its hear
   const world = await quietWorld();
   const sent = vi.spyOn(world.network, "carry");
   const [first, second, third] = world.hosts;
-  vi.spyOn(third as ServerHost, "start").mockReturnValue();
+  await until(world, () => world.hosts.every(({ up }) => up?.isKnownToAll));
   third?.retire();
   third?.end("kill");
   await until(world, () => [first, second].every((host) => host?.up?.store.isReady));

@@ -8,7 +8,6 @@ import { StoppedMember } from "../../../../host/recovery/stopped-member.js";
 import type { BackupContents } from "../../../../host/replica/parts.js";
 import { EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
 import type { IndexRange } from "../../../../host/traits/repair.js";
-import { isFinal } from "../../../../host/transport/cluster-identity.js";
 import { DIRECTORY } from "../../disk/directory.js";
 import { damageEntry } from "../../disk/log-damage.js";
 import { Mount } from "../../disk/mount.js";
@@ -78,7 +77,7 @@ export class Disasters {
     });
   }
 
-  /** Has some members restore a backup under their old ids and addresses. A majority may then do so again. */
+  /** Has some members restore a backup under their old ids and addresses. All may then do so again, after a slip. */
   async restore(source: LedgerHost): Promise<void> {
     const { random, world } = this.task;
     const promised = [...world.oracle.promised.keys()];
@@ -99,19 +98,31 @@ export class Disasters {
     world.probe("replicas restored");
     if (founders.length < 3 || founders.length < world.members.length) return;
     await this.settled();
-    const [forgotten, majority] = [founders.slice(0, 1), founders.slice(1)];
-    await this.#stopAll(forgotten, promised);
-    prepare(majority);
-    start(majority, "member");
-    // Until then, a member of the first restore stops the second one.
-    const hasIdentity = ({ up }: LedgerHost) => up !== undefined && isFinal(up.operations.parts.record.identity);
-    await this.task.until("the identity of a restored cluster", () => majority.every(hasIdentity));
-    start(forgotten, "former");
-    await world.sleep(VISIT_MS);
-    prepare(forgotten);
-    for (const host of forgotten) host.formerOracle = undefined;
-    start(forgotten, "member");
+    await this.#stopAll([], promised);
+    prepare(founders);
+    await this.#slip(founders);
+    prepare(founders);
+    start(founders, "member");
     world.probe("backups restored twice");
+  }
+
+  /**
+   * Starts empty members that must create no cluster: all but one, with or without `restore`, as when their volumes are
+   * not mounted. Or all, and one of them has a shorter list.
+   */
+  async #slip(hosts: readonly LedgerHost[]): Promise<void> {
+    const { random, world } = this.task;
+    const slip = random.pick(["a missing member", "a missing member of a restore", "lists that differ"]);
+    const [odd, ...others] = hosts as [LedgerHost, ...LedgerHost[]];
+    if (slip !== "a missing member of a restore") for (const host of hosts) host.backup = undefined;
+    odd.listed = odd.listed?.slice(0, -1);
+    start(slip === "lists that differ" ? hosts : others, "member");
+    await world.sleep(2 * VISIT_MS);
+    const active = hosts.find(({ up }) => up?.operations["context"].transport.isOpen);
+    if (active !== undefined) world.violate("bootstrap", `member ${active.id} takes part in spite of ${slip}`);
+    world.probe(`first starts with ${slip}`);
+    for (const host of hosts) host.retire();
+    await world.sleep(DRAIN_MS);
   }
 
   /** Founds a new cluster on these members. `prepare` is called while all members are stopped. */

@@ -91,8 +91,8 @@ describe("a replica's backup", () => {
     const shared = { network: new MemoryNetwork(), members: { 1: "a", 2: "b", 3: "c" }, restore: path("backup") };
     const member = (id: number) => start(journal, { ...shared, id, data: path(`${id}`) });
     const [first, second] = await Promise.all([member(2), member(3)]);
-    await first.commands.add("new");
     const late = await member(1);
+    await first.commands.add("new");
     expect(await late.queries.lines()).toEqual(["saved", "new"]);
     await late.stop();
     rmSync(path("1"), { recursive: true });
@@ -103,9 +103,26 @@ describe("a replica's backup", () => {
     const refusal = "stays out until that directory is emptied";
     await expect(member(1)).rejects.toThrow(refusal);
     await expect(start(journal, { ...shared, id: 1, data: path("1"), restore: undefined })).rejects.toThrow(refusal);
-    for (const id of ["1", "2"]) rmSync(path(id), { recursive: true });
-    const [again] = await Promise.all([member(1), member(2)]);
+    for (const id of ["1", "2", "3"]) rmSync(path(id), { recursive: true });
+    const [again] = await Promise.all([member(1), member(2), member(3)]);
     expect(await again.queries.lines()).toEqual(["saved"]);
+  });
+
+  it("is not served by a majority of its members, which names the missing one and the way out", async () => {
+    await backUp();
+    const messages: string[] = [];
+    const shared = { network: new MemoryNetwork(), restore: path("backup") };
+    const startBoth = (members: Record<number, string>, attempt: string) => {
+      const onNotice = ({ message }: { message: string }) => messages.push(message);
+      const member = (id: number) => start(journal, { ...shared, id, members, data: path(attempt + id), onNotice });
+      return Promise.all([member(1), member(2)]);
+    };
+    const waiting = await startBoth({ 1: "a", 2: "b", 3: "c" }, "first");
+    await until(() => /waits for member 3.*empty directories and without member 3/.test(messages.join()));
+    expect(waiting.map(({ leader }) => leader)).toEqual([0, 0]);
+    await Promise.all(waiting.map((replica) => replica.stop()));
+    const [restored] = await startBoth({ 1: "a", 2: "b" }, "second");
+    expect(await restored.queries.lines()).toEqual(["saved"]);
   });
 
   longTest("gives two clusters if it is restored twice at the same addresses", async () => {
@@ -133,7 +150,8 @@ describe("a replica's backup", () => {
       await backUp();
       const network = over === "TCP" ? undefined : new MemoryNetwork();
       const shared = { members: await tcpMembers(), network, onNotice() {} };
-      await identified(await Promise.all([2, 3].map((id) => start(journal, { ...shared, id }))));
+      const { 1: _, ...members } = shared.members;
+      await identified(await Promise.all([2, 3].map((id) => start(journal, { ...shared, members, id }))));
       await expect(start(journal, { ...shared, id: 1, restore: path("backup") })).rejects.toThrow(
         /members 2, 3 run another cluster.*join it under a new id/,
       );

@@ -11,6 +11,7 @@ import {
   startReplica,
 } from "../../../../host/index.js";
 import { Pin } from "../../../../host/machine/pin.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
@@ -92,7 +93,10 @@ describe("the cluster version", () => {
 
   it("needs only a majority in a new cluster", async () => {
     const cluster = new VirtualCluster(3);
-    const [one] = await cluster.settle(Promise.all([cluster.open(tickets, 1), cluster.open(tickets, 2)]));
+    const one = await cluster.start(tickets, 1);
+    for (const id of [2, 3]) await cluster.start(tickets, id);
+    await cluster.until(() => (one as unknown as RunningReplica).operations["context"].transport.isOpen);
+    await cluster.stop(3);
     expect(await cluster.settle(one.commands.issue())).toMatch(UUID);
   });
 });
