@@ -147,7 +147,7 @@ export class Executor {
       case "renew":
         return { kind: "renew", result: this.#renew(asked.ids, moment) };
       case "clusterVersion":
-        // Older programs begin to count revisions at any version.
+        // A stored entry starts the revisions whatever its version.
         this.#space.raise(Math.max(1, asked.version));
         return { kind: "clusterVersion" };
       case "rules":

@@ -1,4 +1,4 @@
-/** The changes of cluster version 4 in the state machine. Lower versions stay as older releases apply them. */
+/** The changes of cluster version 4 in the state machine. A stored log of a lower version replays as it ran. */
 
 import { expect, test } from "vitest";
 import { KvMachine } from "../../../host/kv/machine.js";
@@ -37,6 +37,24 @@ test.each([
   const { revision } = machine.space;
   apply({ kind: "revoke", id: 1n });
   expect([machine.size, machine.space.revision]).toEqual([left, revision + 1]);
+});
+
+test("below version 4, a stored expiry names a renewal by the log time at which it ends", () => {
+  const { apply, grant, machine } = machineAt(3);
+  grant(1n, 1);
+  apply({ kind: "expire", leases: [{ id: 1n, renewal: 10_001 }] });
+  expect(machine.size).toBe(0);
+});
+
+test.each([1, 2, 3, 4])("the state of version %i is restored with its version, keys and revision", (version) => {
+  const { copy, grant, machine } = machineAt(version);
+  grant(1n, 2);
+  const { size, space } = copy();
+  expect([space.clusterVersion, size, space.revision]).toEqual([version, 2, machine.space.revision]);
+});
+
+test("a stored entry with version 0 starts the revisions too", () => {
+  expect(machineAt(0).machine.space.counts).toBe(true);
 });
 
 test("an expiry does not end a lease that was renewed or granted again, although log time has not moved", () => {

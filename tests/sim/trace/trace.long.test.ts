@@ -37,6 +37,13 @@ describe("a trace", () => {
     expect(verdict.rule).toBeNull();
   });
 
+  it("whose weights lack a later kind of step never draws it", () => {
+    const text = formatTrace(recordRun({ seed: 5, nodes: 3, steps: 10 }).trace);
+    const stored = text.replace(/,"leaderQuery":\d+/, "");
+    expect(stored).not.toBe(text);
+    expect(parseTrace(stored, "t").settings.weights.leaderQuery).toBe(0);
+  });
+
   it("of another version is refused as one", () => {
     const later = formatTrace(recordRun({ seed: 5, nodes: 3, steps: 10 }).trace).replace('Trace":1', 'Trace":2');
     expect(() => parseTrace(later, "t")).toThrow("this is version 2 of the format, and 1 is known here");
