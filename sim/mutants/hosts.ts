@@ -1,5 +1,6 @@
 /** All mutants of the hosts. */
 
+import { ACCESS_MUTANTS } from "./hosts/access.js";
 import { CALL_MUTANTS } from "./hosts/calls.js";
 import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
@@ -36,6 +37,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...CALL_MUTANTS,
   ...COPY_MUTANTS,
   ...LINK_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...SLOWNESS_MUTANTS,
   ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,

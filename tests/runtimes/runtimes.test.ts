@@ -71,6 +71,11 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
   });
 
+  it("runs a durable cluster with a secret, whose ports take plain text and TLS", async () => {
+    const args = [...flags, "on-disk.mjs", ...(await threePorts()), "secret"];
+    expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
+  });
+
   it("answers each request of a client that reuses its connections", async () => {
     const [url, agent] = [await serve(), new PlainAgent({ keepAlive: true })];
     for (let i = 0; i < 10; i++) expect(await statusOf(getPlainly(`${url}/livez`, { agent }))).toBe(200);

@@ -12,8 +12,10 @@ import type { ServerConfig, ServerTls } from "../config.js";
 /** The server's certificate files. A certificate from a secret is valid for every name that the server knows it has. */
 export function certificateOf(tls: ServerTls, config: ServerConfig): CredentialFiles {
   if (!("secret" in tls)) return { ca: tls.ca, cert: tls.cert, key: tls.key };
-  const { addresses = [], allowedHosts = [], hostName = [], http, id, listed = [], members } = config;
-  const own = [...addresses, ...listed, ...members].flatMap((one) => (one.id === id && one.http) || []);
+  const { addresses = [], allowedHosts = [], hostName = [], http, id, listed = [], listen, members } = config;
+  // A server without peers has only the address that it listens on, perhaps with port 0.
+  const known = listen === undefined ? [] : [...addresses, ...listed, ...members];
+  const own = known.flatMap((one) => (one.id === id && one.http) || []);
   const hosts = [http.host, hostName, own.map((address) => parseAddress(address).host), allowedHosts];
   return certificateFrom(tls.secret, id, hosts.flat());
 }

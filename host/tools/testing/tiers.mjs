@@ -30,6 +30,7 @@ export const QUICK_FILES = [
   "tests/sim/{checkers,mutants,trace,explorer}/**/*.test.ts",
   "tests/host/storage/wal/commit.test.ts",
   "tests/host/transport/tcp/tcp.test.ts",
+  "tests/host/transport/{exposure,secret,intermediates}.test.ts",
   "tests/host/node/node.test.ts",
   "tests/host/replica/{calls,cluster}.test.ts",
   "tests/host/member/replicas.test.ts",

@@ -11,7 +11,7 @@ import type { Socket } from "node:net";
 import { checkCluster, NO_IDENTITY, withClusterHint } from "../cluster-identity.js";
 import type { NoticeKind } from "../notice.js";
 import { verifyNodeId } from "../tls/node-name.js";
-import { isEncrypted } from "../tls/trust.js";
+import { describeDistrust, isEncrypted } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
 import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES, PROBE_NUMBER } from "./hello.js";
@@ -298,6 +298,8 @@ export class Connection implements Ranked {
   #closing(): Ending | undefined {
     if (this.#state === "open") return { kind: "disconnected", reason: this.#error ?? "closed the connection" };
     if (this.#state === "leaving" || !this.dialled) return undefined;
+    const distrust = describeDistrust(this.#socket);
+    if (distrust !== undefined) return { kind: "refused", reason: distrust };
     return { kind: "connect-failed", reason: this.#error ?? "closed the connection without a hello" };
   }
 

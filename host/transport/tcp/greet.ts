@@ -6,6 +6,7 @@ import type { SocketAddress } from "../address.js";
 import { Dialer } from "../dialer.js";
 import type { CredentialSource } from "../tls/credentials.js";
 import { verifyNodeId } from "../tls/node-name.js";
+import { describeDistrust } from "../tls/trust.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
 import { encodeHello, MAX_HELLO_BYTES, PROBE_NUMBER, PROTOCOL_VERSION } from "./hello.js";
 
@@ -39,7 +40,10 @@ export async function greet(
         resolve({ id, cluster: view.getBigUint64(8, true), localHost: socket.localAddress ?? "" });
       });
       socket.setTimeout(TIMEOUT_MS, () => fail(`no node responds there within ${TIMEOUT_MS} ms`));
-      socket.on("error", reject);
+      socket.on("error", (error) => {
+        const distrust = describeDistrust(socket);
+        reject(distrust === undefined ? error : new TransportError(distrust, { cause: error }));
+      });
       socket.on("close", () =>
         fail("it closed the connection without a hello: give all members the same secret or tls"),
       );

@@ -42,6 +42,12 @@ export function isTrustedPeer(socket: TLSSocket): boolean {
   return verifyPeer(socket) === undefined;
 }
 
+/** Why this side has given up a connection that it opened; undefined unless it did not trust the other side. */
+export function describeDistrust(socket: Socket): string | undefined {
+  if (!isEncrypted(socket) || !socket.authorizationError) return undefined;
+  return `its certificate is not trusted (${socket.authorizationError}): give all members the same secret or authority`;
+}
+
 /** Why the other side is not trusted; undefined if it is. */
 export function verifyPeer(socket: TLSSocket): string | undefined {
   let reason = known.get(socket);

@@ -217,7 +217,9 @@ describe("a cluster with --tls", () => {
     const distrusted = await runCli(["status", "--node", node]);
     expect(distrusted.stderr).toContain("its certificate is of an authority that --certs or --ca does not name");
     const plain = await runCli(["status", "--node", `${HOST}:${port}`]);
-    expect(plain.stderr).toContain("this port speaks TLS only: use https, and with metalraft --certs or --ca");
+    expect(plain.stderr).toContain(
+      "this port speaks TLS only: use https, and with metalraft --secret-file, --certs or --ca",
+    );
   });
 
   longTest("the nodes stop when the command is killed, and speak TLS again without the flag", async () => {

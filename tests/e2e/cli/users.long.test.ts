@@ -82,7 +82,7 @@ test("users are made, log in, and are still there in a restored cluster; metrics
     runCli(["restore", file, "--data", to, "--cluster", "new", "--members", member, ...flags]);
   expect(await restore(data)).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("Start it with --certs DIRECTORY"),
+    stderr: expect.stringContaining("Start it with --secret-file or --certs"),
   });
   const restored = new CliProcess(["serve", "--data", data]);
   await eventually("a leader", async () => ((await statusOf(cluster.port(1), "/readyz")) === 200 ? true : undefined));

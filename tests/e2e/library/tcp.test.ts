@@ -43,7 +43,7 @@ describe("replicas over TCP", () => {
     const tls = authority.directory;
     const first = await start(1, { address: members[1], tls });
     await first.commands.add("a");
-    await expect(start(5, { join: members[1] })).rejects.toThrow("give tls to all members or to none");
+    await expect(start(5, { join: members[1] })).rejects.toThrow("give all members the same secret or tls");
     const second = await start(2, { join: members[1], address: members[2], tls: authority.files(2) });
     const ninth = await start(9, { join: members[2], tls });
     expect(await ninth.commands.add("b")).toBe(2);

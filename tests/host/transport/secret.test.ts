@@ -33,6 +33,12 @@ it("admits a node with the same secret, and no other", async () => {
   expect(await connects({ secret: `${other},${secret}` }, { secret })).toBe(false);
 });
 
+it("says that the secrets differ", async () => {
+  const [one, two] = [await startNode(1, { secret }), await startNode(2, { secret: other })];
+  one.transport.addPeer(2, two.transport.address);
+  expect(await one.recorder.heard("refused")).toContain("give all members the same secret");
+});
+
 it("replaces a secret in three steps, of which each works with the one before", async () => {
   const steps = [secret, `${secret},${other}`, `${other}\n${secret}`, other];
   for (const [at, later] of steps.slice(1).entries()) {

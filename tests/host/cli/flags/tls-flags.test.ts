@@ -74,6 +74,6 @@ test("a node without certificates neither serves nor joins at https://", () => {
   const [plain, secure] = [httpAddress("http://a:1"), httpAddress("https://[::1]:2")];
   expectNoTls({ "--http": [plain], "--join": [plain] });
   expect(() => expectNoTls({ "--http": [plain], "--join": [plain, secure] })).toThrow(
-    "--join https://[::1]:2 takes certificates, and this node has none: give --certs",
+    "--join https://[::1]:2 takes certificates, and this node has none: give --secret-file or --certs",
   );
 });
