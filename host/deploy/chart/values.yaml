@@ -70,17 +70,21 @@ service:
   annotations: {}
   loadBalancerSourceRanges: []
 
-# `secret` names a Secret with tls.crt, tls.key and ca.crt, which all nodes share. docs/guide/security.md lists the
-# names that the certificate needs. If you set `issuer`, the chart requests the certificate from cert-manager, and
-# `secret` is optional.
+# The chart needs one of clusterSecret, secret and issuer, or else `insecure`.
 tls:
+  # A Secret whose key `secret` holds the output of `openssl rand -hex 32`. The nodes derive their certificates from it.
+  clusterSecret: ""
+  # Or a Secret with tls.crt, tls.key and ca.crt, which all nodes share. docs/guide/security.md lists the names that the
+  # certificate needs. If you set `issuer`, the chart requests the certificate from cert-manager, and this is optional.
   secret: ""
   # Such as { kind: Issuer, name: my-authority }.
   issuer: {}
-  # Extra DNS names for the issued certificate, such as a load balancer's.
+  # Extra DNS names for an issued or derived certificate, such as a load balancer's.
   dnsNames: []
-  # Clients need no certificate. For a cluster whose users log in with passwords.
+  # Once authentication is enabled, clients need no certificate. For users who log in with passwords.
   anonymousClients: false
+  # To turn TLS on in a running cluster, upgrade with accept, then dial, and then require.
+  mode: require
 
 # Allows the nodes to run without TLS. Every pod that reaches them can then read and change everything.
 insecure: false

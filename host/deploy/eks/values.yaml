@@ -3,9 +3,8 @@
 image:
   repository: 111122223333.dkr.ecr.eu-central-1.amazonaws.com/metalraft
 
-# The Secret with the nodes' certificate.
 tls:
-  secret: demo-tls
+  clusterSecret: demo-secret
 
 storage:
   # From storage-class.yaml.

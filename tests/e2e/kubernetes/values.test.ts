@@ -45,7 +45,9 @@ const SETS: Readonly<Record<string, object>> = {
     restore: { claim: "backups", file: "first.backup" },
   },
   "an image of one's own, on chosen machines, reachable from outside": {
-    tls: { secret: "own-tls" },
+    tls: { clusterSecret: "own-secret" },
+    auth: { secret: "own-root" },
+    backup: { schedule: "@daily", claim: "backups" },
     image: { repository: "registry.test/metalraft", tag: "1", pullPolicy: "Always" },
     imagePullSecrets: [{ name: "registry" }],
     nodeSelector: { disk: "fast", local: true },
@@ -117,6 +119,9 @@ test("an API server takes the chart with every set of values, and Helm refuses v
   const template = (...args: string[]) => plane.helm("template", "demo", CHART, "--set", "insecure=true", ...args);
   await expect(plane.helm("template", "demo", CHART)).rejects.toThrow("set insecure=true");
   expect((await template()).stdout).toContain("METALRAFT_INSECURE");
+  const halfway = "tls.clusterSecret=own-secret,tls.mode=dial";
+  await expect(plane.helm("template", "demo", CHART, "--set", halfway)).rejects.toThrow("set insecure=true");
+  expect((await template("--set", halfway)).stdout).toMatch(/--tls-mode\s+- dial.*METALRAFT_SECRET/s);
 
   const refused = template("--set", "replica=3");
   await expect(refused).rejects.toThrow(/replica/);

@@ -35,6 +35,22 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if .Values.tls.secret }}{{ .Values.tls.secret }}{{ else if .Values.tls.issuer }}{{ include "metalraft.name" . }}-tls{{ end -}}
 {{- end }}
 
+{{/* Empty unless the nodes have a certificate or the cluster's secret. */}}
+{{- define "metalraft.hasTls" -}}
+{{- if and .Values.tls.clusterSecret (include "metalraft.certificate" .) }}{{ fail "tls.clusterSecret takes the place of tls.secret and tls.issuer: set only one of them" }}{{ end -}}
+{{ .Values.tls.clusterSecret | default (include "metalraft.certificate" .) }}
+{{- end }}
+
+{{/* The names under which clients reach the nodes, with commas between them. */}}
+{{- define "metalraft.dnsNames" -}}
+{{- $name := include "metalraft.name" . -}}
+{{- $domain := .Values.clusterDomain | default "cluster.local" -}}
+{{- $service := printf "%s.%s" $name .Release.Namespace -}}
+{{- $peers := printf "*.%s-peers.%s.svc" $name .Release.Namespace -}}
+{{- $own := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service $domain) $peers (printf "%s.%s" $peers $domain) -}}
+{{ concat $own (.Values.tls.dnsNames | default list) | join "," }}
+{{- end }}
+
 {{- define "metalraft.tlsFlags" -}}
 {{- if include "metalraft.certificate" . }}[--ca, /certs/ca.crt, --cert, /certs/tls.crt, --key, /certs/tls.key]{{ else }}[]{{ end -}}
 {{- end }}
@@ -43,9 +59,13 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{/* As which user the program speaks to a cluster that has users. */}}
-{{- define "metalraft.userEnv" -}}
-{{- with .Values.auth.secret -}}
+{{/* The cluster's secret, and the user as which the program speaks to a cluster that has users. */}}
+{{- define "metalraft.credentialsEnv" -}}
+{{- with .Values.tls.clusterSecret }}
+- name: METALRAFT_SECRET
+  valueFrom: { secretKeyRef: { name: {{ . }}, key: secret } }
+{{- end }}
+{{- with .Values.auth.secret }}
 - name: METALRAFT_USER
   valueFrom: { secretKeyRef: { name: {{ . }}, key: username } }
 - { name: METALRAFT_PASSWORD_FILE, value: /user/password }
@@ -142,7 +162,7 @@ image: {{ include "metalraft.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{ include "metalraft.confined" . }}
 resources: {{ .Values.backup.resources | default dict | toJson }}
-{{- with include "metalraft.userEnv" . }}
+{{- with include "metalraft.credentialsEnv" . | trim }}
 env: {{- . | nindent 2 }}
 {{- end }}
 command: [sh, -c]

@@ -2,8 +2,10 @@
 {{- if .file }}{{ include "metalraft.checkPlace" (dict "name" "restore" "place" .) }}
 {{- else if or .claim .bucket }}{{ fail "restore.file is missing: it names the backup" }}{{ end }}
 {{- end }}
-{{- if not (or (include "metalraft.certificate" .) .Values.insecure) }}
-{{- fail "every pod that reaches the nodes could read and change all data: set tls.secret or tls.issuer. If you trust all those pods, set insecure=true" }}
+{{- $hasTls := include "metalraft.hasTls" . }}
+{{- $mode := .Values.tls.mode | default "require" }}
+{{- if not (or (and $hasTls (eq $mode "require")) .Values.insecure) }}
+{{- fail "every pod that reaches the nodes could read and change all data: set tls.clusterSecret, tls.secret or tls.issuer, with tls.mode=require. If you trust all those pods, set insecure=true" }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -106,7 +108,16 @@ spec:
             {{- range include "metalraft.tlsFlags" . | fromYamlArray }}
             - {{ . }}
             {{- end }}
-            {{- if and .Values.tls.anonymousClients (include "metalraft.certificate" .) }}
+            {{- if .Values.tls.clusterSecret }}
+            # The names for the certificate that each node issues.
+            - --allowed-hosts
+            - {{ include "metalraft.dnsNames" . | quote }}
+            {{- end }}
+            {{- if ne $mode "require" }}
+            - --tls-mode
+            - {{ $mode }}
+            {{- end }}
+            {{- if and .Values.tls.anonymousClients $hasTls }}
             - --anonymous-clients
             {{- end }}
             {{- with include "metalraft.quota" . }}
@@ -132,7 +143,7 @@ spec:
             - { name: METALRAFT_INSECURE, value: "true" }
             {{- end }}
             - { name: METALRAFT_SCALE_DOWN_TIMEOUT, value: {{ div (.Values.terminationGracePeriodSeconds | default 600) 2 | quote }} }
-            {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
+            {{- with concat (include "metalraft.credentialsEnv" . | fromYamlArray) (.Values.env | default list) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- with .Values.envFrom }}

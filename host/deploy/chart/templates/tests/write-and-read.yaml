@@ -21,7 +21,7 @@ spec:
         - >-
           T="--node {{ include "metalraft.name" . }}:{{ .Values.service.port }} {{ include "metalraft.tlsFlags" . | fromYamlArray | join " " }}";
           metalraft put $T helm-test written && test "$(metalraft get $T helm-test)" = written && metalraft del $T helm-test
-      {{- with include "metalraft.userEnv" . }}
+      {{- with include "metalraft.credentialsEnv" . | trim }}
       env: {{- . | nindent 8 }}
       {{- end }}
       {{- with include "metalraft.secretMounts" . | trim }}
