@@ -3,7 +3,7 @@ import { startReplica } from "metalraft";
 import { serveReplica } from "metalraft/server";
 import { bank } from "./machine.ts";
 
-const { ADMIN_TOKEN, DATA = "", HTTP = "", JOINED = "{}", LISTEN, PEERS = "", POD = "", RESTORE, TLS } = process.env;
+const { DATA = "", HTTP = "", JOINED = "{}", LISTEN, METALRAFT_SECRET, PEERS = "", POD = "", RESTORE } = process.env;
 const peers = PEERS.split(",");
 const ordinal = Number(POD.split("-").at(-1));
 const members = Object.fromEntries(peers.map((address, at) => [at + 1, address]));
@@ -15,7 +15,7 @@ const replica = await startReplica(bank, {
   listen: LISTEN,
   data: DATA,
   bundle: "dist/machine",
-  tls: TLS,
+  secret: METALRAFT_SECRET,
 });
-const served = await serveReplica(replica, { listen: HTTP, adminToken: ADMIN_TOKEN });
+const served = await serveReplica(replica, { listen: HTTP, secret: METALRAFT_SECRET });
 process.once("SIGTERM", () => served.stop().then(() => replica.stop()));

@@ -1,6 +1,6 @@
-# Three replicas of the bank. It needs an image with pod.ts and the machine's bundle, and a token:
+# Three replicas of the bank. It needs an image with pod.ts and the machine's bundle, and a secret:
 #   npx metalraft bundle machine.ts --out dist/machine
-#   kubectl create secret generic bank --from-literal=admin-token="$(openssl rand -hex 24)"
+#   kubectl create secret generic bank --from-literal=secret="$(openssl rand -hex 32)"
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -30,7 +30,8 @@ spec:
           securityContext: { readOnlyRootFilesystem: true }
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: ADMIN_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: admin-token } } }
+            # It protects both ports, and lets the metalraft command inside a pod administer.
+            - { name: METALRAFT_SECRET, valueFrom: { secretKeyRef: { name: bank, key: secret } } }
             - { name: PEERS, value: "bank-0.bank:7001,bank-1.bank:7001,bank-2.bank:7001" }
             - { name: LISTEN, value: "0.0.0.0:7001" }
             - { name: HTTP, value: "0.0.0.0:8201" }
@@ -39,23 +40,22 @@ spec:
             - { name: JOINED, value: "{}" }
             # For the metalraft command inside a pod.
             - { name: METALRAFT_NODE, value: "127.0.0.1:8201" }
-            - { name: METALRAFT_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: admin-token } } }
           ports:
             - { name: raft, containerPort: 7001 }
             - { name: http, containerPort: 8201 }
           # The port opens when the replica has loaded its data, or has joined.
           startupProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 900
           # A migration blocks every member twice: for its rehearsal, and for the real run. This allows 10 minutes for both.
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             periodSeconds: 10
             failureThreshold: 60
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 2
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -1,5 +1,6 @@
 /** `metalraft init`: writes a new project, which consists of the starter and a copy of this package. */
 
+import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { Command } from "#included/commander";
@@ -47,6 +48,8 @@ async function runInit(directory: string, { login }: { login?: boolean }): Promi
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), content, { flag: "wx" });
   }
+  // For Docker Compose. Git and the image leave this file out.
+  writeFileSync(join(target, "deploy/.env"), `CLUSTER_SECRET=${randomBytes(32).toString("hex")}\n`, { mode: 0o600 });
   if (nodeApi < MIN_NODE_API) tell(COMPILER_NOTE);
   say(`Created ${target}. To run it:\n\n  cd ${shellWord(directory)}\n  npm install\n  npm run dev`);
 }

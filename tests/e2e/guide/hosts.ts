@@ -34,7 +34,8 @@ const SERVER = `
   process.on("SIGTERM", () => replica.stop().then(() => process.exit()));`;
 
 /** The guide's environment file, for another of the three members. */
-export const environmentOf = (id: number) => block("ID=2").replace(/(?<=ID=|HTTP=10\.0\.0\.)2/g, `${id}`);
+export const environmentOf = (id: number) => withSecret(block("ID=2")).replace(/(?<=ID=|HTTP=10\.0\.0\.)2/g, `${id}`);
+export const withSecret = (ini: string) => ini.replace("CLUSTER_SECRET=...", `CLUSTER_SECRET=${"s".repeat(32)}`);
 
 export class Hosts {
   readonly #services = new Map<number, CliProcess>();
@@ -47,16 +48,14 @@ export class Hosts {
     private readonly node: readonly string[] = [process.execPath],
   ) {}
 
-  /** Installs a server and the guide's settings, without TLS, and starts the members. */
+  /** Installs a server and the guide's settings, and starts the members. */
   async install(): Promise<void> {
     const { reader } = this;
     chmodSync(this.#data, 0o777);
     reader.write("server.mjs", transformSync(SERVER, { loader: "ts" }).code);
     for (const file of ["", "server.mjs"]) chmodSync(join(reader.directory, file), 0o755);
     for (const id of IDS) {
-      const settings = environmentOf(id)
-        .replace("/var/lib/app", join(this.#data, `${id}`))
-        .replace(/^TLS.*/m, "");
+      const settings = environmentOf(id).replace("/var/lib/app", join(this.#data, `${id}`));
       reader.write(`env-${id}`, await reader.localized(`${settings}ADMIN=127.0.0.1:820${id}\n`));
     }
     await Promise.all(IDS.map((id) => this.restart(id)));

@@ -7,6 +7,7 @@ import { Reader } from "./reader.js";
 import { snippet } from "./snippets.js";
 
 const START = 'import { startReplica } from "metalraft";';
+const SECRET = `process.env.CLUSTER_SECRET = "${"s".repeat(32)}";`;
 /** Defines `bank`, and imports `defineMachine`. */
 const BANK = compiled("bank", "machine");
 /** Defines `Bank` and `transfer`. */
@@ -17,16 +18,17 @@ const RAW_BANK = `import { transfer } from "./node_modules/metalraft/docs/exampl
 test("embedding.md: a durable cluster", async () => {
   const [counter = ""] = snippet("embedding", 'name: "counter"').split("const replica");
   const rest = `
-    const second = await startReplica(counter, { id: 2, data: "data/2", members });
+    const second = await startReplica(counter, { id: 2, data: "data/2", members, secret });
     await replica.commands.add(5);
     console.log(await second.queries.count());
     await Promise.all([replica.stop(), second.stop()]);`;
-  expect(await new Reader().run(counter, snippet("embedding", "10.0.0.3:7001"), rest)).toMatch(/^5$/m);
+  expect(await new Reader().run(SECRET, counter, snippet("embedding", "10.0.0.3:7001"), rest)).toMatch(/^5$/m);
 });
 
 test("embedding.md: commands, queries, joining and leaving", async () => {
   const first = `
-    const first = await startReplica(bank, { id: 1, data: "data/1", address: "10.0.0.1:7001" });
+    const secret = "${"s".repeat(32)}";
+    const first = await startReplica(bank, { id: 1, data: "data/1", address: "10.0.0.1:7001", secret });
     const { signal } = new AbortController();`;
   const calls = `{ const replica = first; ${snippet("embedding", 'consistency: "local"')} }`;
   const rest = 'console.log(await first.queries.balance("ada")); await first.stop();';
@@ -151,7 +153,9 @@ test("groups.md: a host of groups", async () => {
     const members = [{ id: 1 }];
     const command = Uint8Array.of(1);
     class MyMachine { apply() { console.log("applied"); } snapshot() { return command; } restore() {} }`;
-  expect(await new Reader().run(before, snippet("groups", "new GroupHost"), "await host.stop();")).toBe("applied");
+  expect(await new Reader().run(SECRET, before, snippet("groups", "new GroupHost"), "await host.stop();")).toBe(
+    "applied",
+  );
 });
 
 test("etcd.md: a server in a test, and a member of a cluster", async () => {
@@ -160,10 +164,10 @@ test("etcd.md: a server in a test, and a member of a cluster", async () => {
   const inTest = snippet("etcd", "new Etcd3").replace("// ...", use);
   expect(await reader.run('import { Etcd3 } from "etcd3";', inTest)).toBe("1");
 
-  const second = 'const second = await startServer({ cluster: "demo", id: 2, data: "data/2", members });';
+  const second = 'const second = await startServer({ cluster: "demo", id: 2, data: "data/2", members, secret });';
   const member = snippet("etcd", "server.ready()").replace("await server.ready()", `${second}\n$&`);
   const rest = 'console.log("ready"); await Promise.all([server.stop(), second.stop()]);';
-  expect(await reader.run('import { startServer } from "metalraft/server";', member, rest)).toBe("ready");
+  expect(await reader.run('import { startServer } from "metalraft/server";', SECRET, member, rest)).toBe("ready");
 });
 
 test("security.md: a transport with TLS", async () => {

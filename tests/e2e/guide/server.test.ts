@@ -27,8 +27,9 @@ test("README, keys.md and etcd.md: the cluster of npm start", async () => {
   expect(await reader.type(...commands("keys", "metalraft lock"))).toMatch(/^report --all \d+$/m);
 
   await reader.type(...commands("etcd", "etcdctl put"), ...commands("etcd", "snapshot save"));
+  await reader.stopServers();
   await reader.type("metalraft serve --data data/1");
-  expect(await reader.type(`metalraft get greeting ${NODE_1}`)).toBe("hello\n");
+  expect(await reader.type("metalraft get greeting")).toBe("hello\n");
 });
 
 test("etcd.md: moving from etcd", async () => {
@@ -45,10 +46,12 @@ test("etcd.md: moving from etcd", async () => {
 
 test("operations.md: growing, a disaster, traces, and a restored backup", async () => {
   const reader = new Reader();
+  await reader.type(...commands("operations", "openssl rand"), "metalraft certs");
   await reader.type(...commands("operations", "--bootstrap"), `metalraft put kept yes ${NODE_1}`);
   expect(await reader.type(...commands("operations", "metalraft members"))).toMatch(/^2\b.*voter/m);
   expect(reader.servers.map(({ output }) => output.includes("join-missing"))).toEqual([true, false]);
-  expect(await reader.type("curl -s http://10.0.0.1:8101/metrics")).toContain("metalraft_cluster_identity{");
+  const curl = "curl -s --cacert certs/ca.pem --cert certs/client.pem --key certs/client-key.pem";
+  expect(await reader.type(`${curl} https://10.0.0.1:8101/metrics`)).toContain("metalraft_cluster_identity{");
   await reader.stopServers();
 
   const [look = ""] = commands("operations", "node 1 has term");
@@ -84,12 +87,25 @@ test("repair.md: lost entries", async () => {
   expect(printed).toMatch(/^metalraft: DROPPED: entr(y|ies) \d+/m);
 });
 
-test("security.md: certificates, a new authority, and a lost password of root", async () => {
+test("security.md: a secret, a client's certificate, and a lost password of root", async () => {
+  const reader = new Reader();
+  const [secret = "", serve = "", status = ""] = filled(commands("security", "openssl rand"), "...", ALONE);
+  await reader.type(secret, serve);
+  await reader.elected();
+  await reader.type(status, ...commands("security", "certs --secret-file"), ...commands("security", "openssl pkcs12"));
+  await reader.type("export METALRAFT_CERTS=certs METALRAFT_NODE=10.0.0.1:8101");
+  await reader.type("metalraft user add root", "metalraft auth enable", "export METALRAFT_CERTS=");
+  reader.write("new.txt", "another one\n");
+  await reader.type(...commands("security", "user passwd root"));
+  await reader.type("metalraft user list --certs certs --user root --password-file new.txt");
+});
+
+test("security.md: certificates, and a new authority", async () => {
   const reader = new Reader();
   const [certs = "", serve = "", ...clients] = filled(commands("security", "--node 1=10.0.0.1"), "...", ALONE);
   await reader.type(certs, serve);
   await reader.elected();
-  await reader.type(...clients, ...commands("security", "openssl pkcs12"));
+  await reader.type(...clients);
   const [node] = reader.servers;
   const steps = ["--directory new", "cp new/ca-key.pem", "cp new/ca.pem"];
   const renewals = () => node?.output.match(/certificates-renewed/g)?.length ?? 0;
@@ -98,11 +114,7 @@ test("security.md: certificates, a new authority, and a lost password of root", 
     await reader.type(...commands("security", step));
     await eventually("the node to take the files", () => renewals() > before || undefined);
   }
-  await reader.type("export METALRAFT_CERTS=certs METALRAFT_NODE=10.0.0.1:8101");
-  await reader.type("metalraft user add root", "metalraft auth enable", "export METALRAFT_CERTS=");
-  reader.write("new.txt", "another one\n");
-  await reader.type(...commands("security", "user passwd root"));
-  await reader.type("metalraft user list --certs certs --user root --password-file new.txt");
+  await reader.type(...clients);
 });
 
 test("security.md: users and roles", async () => {

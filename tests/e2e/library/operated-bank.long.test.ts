@@ -1,6 +1,8 @@
 /** The program of the example's StatefulSet, as three processes under an operator who follows docs/guide/operating-replicas.md. */
 
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { get } from "node:https";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { compiled, EXAMPLE_TIMEOUT, makeProject } from "../../support/processes/example.js";
@@ -9,6 +11,7 @@ import { freePort, freePorts } from "../../support/processes/ports.js";
 import { ProcessCluster } from "../../support/processes/process-cluster.js";
 
 const IDS = [1, 2, 3];
+const METALRAFT_SECRET = "of the bank, and of nobody else at all";
 const WAIT = { timeout: 60_000 };
 /** Each line is an amount for ada. It prints the balances of the treasury and of ada. */
 const TELLER = `
@@ -33,7 +36,7 @@ class Bank extends ProcessCluster {
         PEERS: this.peers.join(),
         DATA: `${volume}/${id}`,
         HTTP,
-        ADMIN_TOKEN: "secret",
+        METALRAFT_SECRET,
         ...more,
       };
       this.#http.set(id, HTTP);
@@ -50,9 +53,10 @@ class Bank extends ProcessCluster {
   }
 
   async get(id: number, path: string): Promise<boolean> {
-    const response = await fetch(`http://${this.#http.get(id)}${path}`);
-    await response.arrayBuffer();
-    return response.ok;
+    // Like the kubelet's, this probe does not check the certificate.
+    const probe = get(`https://${this.#http.get(id)}${path}`, { agent: false, rejectUnauthorized: false });
+    const [response] = await once(probe, "response");
+    return response.resume().statusCode === 200;
   }
 
   stop(ids: readonly number[], signal: NodeJS.Signals) {
@@ -67,7 +71,9 @@ class Bank extends ProcessCluster {
   }
 
   async command(id: number, ...args: string[]): Promise<string> {
-    const { code, stderr, stdout } = await runCli([...args, "--node", `${this.#http.get(id)}`, "--token", "secret"]);
+    const { code, stderr, stdout } = await runCli([...args, "--node", `${this.#http.get(id)}`], {
+      env: { METALRAFT_SECRET },
+    });
     expect(code, stderr).toBe(0);
     return stdout;
   }

@@ -44,7 +44,7 @@ it("an older project copies the files of the login from the package", async () =
 /** Starts nginx in front of three servers that stand in for the members. */
 async function proxyTo(listenerOf: (id: number) => RequestListener) {
   const reader = new Reader();
-  await reader.type(block("certs --node 1"));
+  await reader.type("metalraft certs");
   for (const id of IDS) {
     const server = createServer(listenerOf(id));
     onTestFinished(() => void server.close());
@@ -82,7 +82,7 @@ const HAS_IPV6 = Object.values(networkInterfaces()).some((list) => list?.some(({
 
 it.runIf(HAS_IPV6)("as the guide installs it, nginx redirects to the public address, also over IPv6", async () => {
   const reader = new Reader();
-  await reader.type(block("certs --node 1"));
+  await reader.type("metalraft certs");
   reader.write("site.conf", deployFile("nginx.conf"));
   const install = block("conf.d").replace("deploy/nginx", "site").replaceAll("/etc/nginx/conf.d/", "");
   await reader.type(install.replace(/^nginx .*/m, ""));
@@ -100,7 +100,7 @@ it.runIf(HAS_IPV6)("as the guide installs it, nginx redirects to the public addr
 
 it("nginx takes a long domain, serves a certificate's challenge, and redirects all else", async () => {
   const reader = new Reader();
-  await reader.type(block("certs --node 1"), "mkdir -p www/.well-known/acme-challenge");
+  await reader.type("metalraft certs", "mkdir -p www/.well-known/acme-challenge");
   reader.write("www/.well-known/acme-challenge/token", "proof");
   const domain = `${"a".repeat(60)}.org`;
   const site = deployFile("nginx.conf").replaceAll("example.org", domain).replace("root /var/www/html", "root www");
@@ -114,7 +114,7 @@ it("nginx takes a long domain, serves a certificate's challenge, and redirects a
 /** Starts nginx in front of a port of `serveReplica`. */
 async function proxyToReplica(edit = (site: string) => site) {
   const [reader, { url }] = [new Reader(), await serve()];
-  await reader.type(block("certs --node 1"));
+  await reader.type("metalraft certs");
   const site = deployFile("nginx.conf")
     .replace(/[\d.]+:3000/g, new URL(url).host)
     .replace("location /", "location /api/")

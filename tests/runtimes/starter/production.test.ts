@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { block, deployFile, environmentOf, IDS, settingsOf } from "../../e2e/guide/hosts.js";
+import { block, deployFile, environmentOf, IDS, settingsOf, withSecret } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
 import { MAIN } from "../../support/processes/harness.js";
 import { startTraffic } from "../../support/traffic.js";
@@ -82,7 +82,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   const { Environment = "", ExecStart = "" } = settingsOf(UNIT);
   const variablesOf = async (id: number, file: string) => {
     const all = await reader.localized(`${Environment}\nADMIN=127.0.0.1:820${id}\n${file}`);
-    return settingsOf(all.replace("/var/lib/app", `data/${id}`).replaceAll("/etc/app", reader.directory));
+    return settingsOf(all.replace("/var/lib/app", `data/${id}`));
   };
   const terminal = new Terminal(process.execPath, await variablesOf(1, "HTTP=10.0.0.1:3000"));
   const ready = (id: number) =>
@@ -107,7 +107,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   await administerMessages(reader);
   await rotateBackups(terminal, single.pressCtrlC);
 
-  await reader.type(block("certs --node 1"));
+  await reader.type("metalraft certs");
   const stops = [];
   for (const id of IDS) stops.push(await start(id, environmentOf(id) + block("RESTORE=")));
   for (const id of IDS) await ready(id);
@@ -130,8 +130,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
     expect(await post(call, '{"id":1}')).toContain("not found");
 
   await stops[2]?.("SIGKILL");
-  await reader.type(block("certs --node 4"));
-  await start(4, block("REPLACES="));
+  await start(4, withSecret(block("REPLACES=")));
   await ready(4);
   // Members 2 and 4 are a majority only if member 3 was replaced.
   await stops[0]?.();

@@ -6,8 +6,7 @@
 # To take a backup, write it to /data, where the container's user may write, and move it out:
 #   docker compose exec member-1 metalraft backup /data/monday.backup
 #   docker compose cp member-1:/data/monday.backup . && docker compose exec member-1 rm /data/monday.backup
-# For metrics, put ADMIN=0.0.0.0:8201 into .env, and one random value as both ADMIN_TOKEN and METALRAFT_TOKEN.
-# A Prometheus on this file's network can then scrape member-1:8201, member-2:8201 and member-3:8201.
+# A Prometheus on this file's network can scrape member-1:9201, member-2:9201 and member-3:9201.
 # To publish the site, list the three ports below in nginx.conf.
 
 # The volumes are named after this. Choose a name that is unique on the host, and keep it.
@@ -15,7 +14,9 @@ name: app
 
 x-settings: &settings
   MEMBERS: 1=member-1:7001,2=member-2:7001,3=member-3:7001
-  CLUSTER_SECRET: ${CLUSTER_SECRET:?put the output of "openssl rand -hex 32" into deploy/.env}
+  # metalraft init has generated it in .env, which is not committed.
+  CLUSTER_SECRET: ${CLUSTER_SECRET:?generate one with openssl rand -hex 32, and add it to deploy/.env}
+  METRICS: 0.0.0.0:9201
   LISTEN: 0.0.0.0:7001
   DATA: /data
 

@@ -67,7 +67,7 @@ app.use(express.static(settings.page));
 const server = app.listen(settings.http);
 await once(server, "listening");
 
-// Probes, metrics and administration have a private port. Unless it is on localhost, administration needs ADMIN_TOKEN.
+// Probes, metrics and administration have a private port. Keep it on localhost: it has no TLS.
 const { adminToken, listen } = settings.admin;
 const hasAdministrators = adminToken !== undefined || /^(127\.|localhost:|\[::1])/.test(listen);
 const adminOptions = {
@@ -76,6 +76,7 @@ const adminOptions = {
   token: adminToken && crypto.randomUUID(), // Never shared, so only ADMIN_TOKEN can make these calls.
 };
 const admin = settings.development ? undefined : await serveReplica(replica, adminOptions);
+if (settings.metrics) await serveReplica(replica, { listen: settings.metrics, admin: false });
 
 async function stop() {
   server.close();

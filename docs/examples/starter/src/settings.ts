@@ -19,7 +19,7 @@ function readVariable(name: string): string | undefined {
 /** Read your own settings from here too, instead of from process.env. */
 export const env = new Proxy<NodeJS.ProcessEnv>({}, { get: (_, name) => readVariable(String(name)) });
 const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = env;
-const { CLUSTER_SECRET, NODE_ENV, PORT = "3000", TLS_MODE, WEBHOOK } = env;
+const { CLUSTER_SECRET, METRICS, NODE_ENV, PORT = "3000", TLS_MODE, WEBHOOK } = env;
 
 function parseMembers(text: string) {
   const members: Record<string, string> = {};
@@ -51,6 +51,7 @@ export const settings = {
   http: { host, port: Number(port) },
   url: `http://${HTTP ?? `${host}:${port}`}/`,
   admin: { listen: ADMIN ?? "127.0.0.1:8201", adminToken: ADMIN_TOKEN },
+  metrics: METRICS,
   webhook: WEBHOOK,
   replica: {
     development,

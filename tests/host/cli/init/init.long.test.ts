@@ -1,7 +1,7 @@
 /** `metalraft init`. The tests in tests/runtimes/starter/ install and run the project. */
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { starterFiles } from "../../../../host/cli/init/starter.js";
@@ -17,6 +17,9 @@ it("gives the project all files of the package, and no install script", { timeou
   expect(stdout).toMatch(/cd ["']My App["']/);
   expect(stderr.includes("C++ compiler")).toBe(Number(process.versions["napi"]) < 10);
   expect(readFileSync(join(cwd, "My App/.gitignore"), "utf8")).toContain(".DS_Store");
+  const secrets = join(cwd, "My App/deploy/.env");
+  expect(readFileSync(secrets, "utf8")).toMatch(/^CLUSTER_SECRET=[0-9a-f]{64}\n$/);
+  if (process.platform !== "win32") expect(statSync(secrets).mode & 0o777).toBe(0o600);
   const { dependencies, name } = JSON.parse(readFileSync(join(cwd, "My App/package.json"), "utf8"));
   expect(name).toBe("my-app");
   expect(dependencies.metalraft).toMatch(/^file:vendor\/metalraft-[\d.]+-\w{8}\.tgz$/);
