@@ -12,8 +12,10 @@ import { claimTemporaryDirectory, releaseTemporaryDirectory } from "./temporary-
 import { Transactions } from "./transactions.js";
 import { vacuumIfDue } from "./vacuum.js";
 
-/** The largest database whose integrity is checked at a start. A larger one is checked only with each snapshot. */
+/** The largest database whose integrity is checked at a start. A larger one waits for a snapshot or a digest. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
+/** Checks of the indexes are at least this many times as far apart as one takes. */
+const IDLE_PER_COST = 100;
 /**
  * The pragmas of a connection. The log redoes what a power failure undoes. On macOS, a checkpoint needs a full sync.
  */
@@ -26,6 +28,8 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   /** The number of snapshots and digests that share the reader's transaction. */
   #pins = 0;
   #isClosed = false;
+  /** The time from which the indexes are due for a check. */
+  #indexesDueAt = 0;
 
   /**
    * @param reader undefined if the application locks the database exclusively
@@ -110,7 +114,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     try {
       const image = captureImage(writer.raw);
       if (reader !== undefined) resume();
-      await checkIntegrity((reader ?? writer).db);
+      await this.#check();
       yield* readImage(handle, `${this.path}-wal`, image);
     } finally {
       this.#unpin();
@@ -131,6 +135,20 @@ export class DatabaseFile<Database extends SqliteDatabase> {
         this.#unpin();
       },
     };
+  }
+
+  /** Checks the database with its indexes, if those are due. */
+  async verify(): Promise<void> {
+    if (performance.now() < this.#indexesDueAt) return;
+    this.#pin();
+    await this.#check().finally(() => this.#unpin());
+  }
+
+  async #check(): Promise<void> {
+    const begun = performance.now();
+    const withIndexes = begun >= this.#indexesDueAt;
+    await checkIntegrity((this.reader ?? this.writer).db, withIndexes);
+    if (withIndexes) this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
   }
 
   async close(): Promise<void> {

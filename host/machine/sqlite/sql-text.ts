@@ -5,7 +5,7 @@ const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 /** Matches a semicolon, or a quoted text or a comment, in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
-const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
+export const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
 const TRIGGER = /^(EXPLAIN\s+(QUERY\s+PLAN\s+)?)?CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
 /** Splits a script into statements, which give the script again if joined with semicolons. A trigger is one part. */

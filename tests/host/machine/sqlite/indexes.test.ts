@@ -1,0 +1,78 @@
+/** The indexes of a database that is too large for SQLite's own, blocking check. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
+import { defineDurableMachine, sqliteStore } from "../../../../host/index.js";
+import { checkIntegrity } from "../../../../host/machine/sqlite/integrity.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+
+const USERS = "CREATE TABLE users (name TEXT, note TEXT, score REAL, initial AS (substr(name, 1, 1)))";
+const ROWS = `INSERT INTO users (name, note, score) VALUES ('adalovelace', '-note', 2), ('Bob', '-b', 0.5), ('eve', '-e', NULL);
+  CREATE TABLE big AS SELECT zeroblob(3000000) AS bytes`;
+
+// biome-ignore format: a table
+const SCHEMAS = [
+  `${USERS}; CREATE INDEX names ON users (name)`,
+  `${USERS}; CREATE INDEX "a (name)" ON users (score DESC, initial, name COLLATE NOCASE)`,
+  `${USERS}; CREATE INDEX names ON users (substr(name, 1, 20) COLLATE NOCASE DESC, /* , */ score + 1) -- (`,
+  `${USERS}; CREATE UNIQUE INDEX names ON users (name) WHERE (score >= 1) OR note IN ('-e', ')')`,
+  "CREATE TABLE users (name TEXT UNIQUE, note TEXT, score REAL)",
+  "CREATE TABLE users (id INTEGER PRIMARY KEY, name, note, score); CREATE INDEX names ON users (name, id)",
+  "CREATE TABLE users (score, name, note, PRIMARY KEY (name COLLATE NOCASE))",
+  "CREATE TABLE users (id PRIMARY KEY, name, note, score) WITHOUT ROWID; CREATE INDEX names ON users (name)",
+];
+
+function create(schema: string, directory = temporaryDirectory()): string {
+  const file = join(directory, "state.db");
+  const db = openDatabase(file);
+  db.exec(schema);
+  const ids = "(id, name, note, score) VALUES (1, 'adalovelace', '-note', 2), (2, 'Bob', '-b', 0.5), (3, ";
+  db.exec(schema.includes("WITHOUT ROWID") ? ROWS.replace(/\(name.*\((?='eve')/, ids) : ROWS);
+  db.close();
+  return file;
+}
+
+/** Flips a bit of the name in the index. In the table, the note follows it. */
+function damage(file: string): void {
+  const bytes = readFileSync(file);
+  const at = bytes.toString("latin1").search(/adalovelace(?!-note)/);
+  bytes.writeUInt8(bytes.readUInt8(at) ^ 2, at);
+  writeFileSync(file, bytes, { flag: "r+" });
+}
+
+function open(file: string) {
+  const db = openDatabase(file);
+  onTestFinished(() => void db.close());
+  return db;
+}
+
+describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
+  it.each(SCHEMAS)("finds a flipped bit, and otherwise only seeks: %s", async (schema) => {
+    const file = create(schema);
+    const db = open(file);
+    const prepare = vi.spyOn(db, "prepare");
+    await checkIntegrity(db);
+    const statements = prepare.mock.calls.map(([sql]) => sql);
+    expect(statements.join()).not.toContain("_check");
+    const plan = db.prepare(`EXPLAIN QUERY PLAN ${statements.find((sql) => sql.includes("INDEXED BY"))}`).all();
+    expect(plan.map(({ detail }) => detail).join()).toMatch(/SEARCH .*INDEX .*=\?\)/);
+    damage(file);
+    await expect(checkIntegrity(open(file))).rejects.toMatchObject({ code: "SQLITE_CORRUPT" });
+  });
+
+  it("is part of a comparison, so it finds damage while the member runs", async () => {
+    const directory = temporaryDirectory();
+    const file = create(SCHEMAS[0] as string, directory);
+    const machine = defineDurableMachine({ name: "users", ...sqliteStore(openDatabase), commands: {} });
+    const store = await machine.openStore({ id: 1, directory: async () => directory, slicer: TIME_SLICER });
+    onTestFinished(async () => store.close?.());
+    damage(file);
+    const compare = async () => {
+      for await (const _ of store.comparedState?.(() => undefined) ?? []);
+    };
+    await expect(compare()).rejects.toThrow("missing from index names");
+  });
+});
