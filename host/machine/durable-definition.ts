@@ -27,8 +27,8 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
    */
   readonly atomic?: boolean;
   /**
-   * With `sqliteStore`: members compare all their tables, unless the machine has its own `digest`. A migration fails if it leaves out a table
-   * or column that `initial` creates, and a member whose database lacks one is not ready. `except` lists the tables that may differ.
+   * With `sqliteStore`: a migration fails if it leaves out a table or column that `initial` creates, and a member whose
+   * database lacks one is not ready. `except` lists tables that may be incomplete, and may differ between members.
    * Switching it on needs no new `version`.
    */
   readonly strict?: boolean | { readonly except?: readonly string[] };
@@ -58,7 +58,7 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   restore(store: Store, snapshot: AsyncIterable<Uint8Array>): MaybePromise<NoInfer<Store> | undefined> | Promise<void>;
   /**
    * The store's contents, or a hash of them, in a form that is equal on all members at one index. Members compare it from time to time;
-   * without it or `strict`, they are not compared. Commands wait until it has been read, or until `resume` is called.
+   * `sqliteStore` has one built in, and other stores are not compared without it. Commands wait until it has been read, or until `resume` is called.
    * @returns plain data, or an iterable of it, such as all rows in a fixed order. It may be asynchronous
    */
   digest?(store: Store, resume: () => void): unknown;

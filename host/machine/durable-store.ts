@@ -15,12 +15,15 @@ import {
   type TransactionKind,
   type Undo,
 } from "./machine.js";
-import type { SqliteDatabase } from "./sqlite/driver.js";
+import { type SqliteDatabase, selectNumber } from "./sqlite/driver.js";
 import { type Columns, columnsOf } from "./sqlite/schema/columns.js";
 import { isStoreFailure } from "./store-errors.js";
 
 /** A store up to this size is copied into memory for the dry run of a migration. */
 const MAX_COPIED_BYTES = 64 << 20;
+
+/** The largest database whose rehearsed migration is compared. Commands wait while it is hashed. */
+const MAX_COMPARED_REHEARSAL_BYTES = 64 << 20;
 
 /** The key under which a definition has its {@link Isolation}. `sqliteStore` has one. */
 export const ISOLATION = Symbol.for("metalraft.isolation");
@@ -64,6 +67,8 @@ export interface StoreView<Store> {
   readonly store: Store;
   /** Whether the application reads the store itself, and not this view. */
   isBypassed(): boolean;
+  /** Rejects if the store is damaged in a part that no digest reads. */
+  verify(): Promise<void>;
   close(): void;
 }
 
@@ -139,6 +144,15 @@ export function storeOf<Store>(
   };
   if (newest !== undefined)
     store.comparedState = (resume, digest = newest) => reads.track(readDigest(definition, digest, store.state, resume));
+  if (first[ISOLATION] !== undefined)
+    store.rehearsedState = async function* (db, digest = newest) {
+      const bytes = selectNumber(
+        db as SqliteDatabase,
+        "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size",
+      );
+      if (bytes > MAX_COMPARED_REHEARSAL_BYTES) throw new RangeError("the database is too large");
+      yield* bytesOfDigest(definition, await digest?.read(db, () => undefined));
+    };
   return store;
 }
 
@@ -262,25 +276,32 @@ async function* readDigest<Store>(
   store: Store,
   resume: () => void,
 ): AsyncGenerator<Uint8Array> {
-  const subject = `digest() of machine "${definition.name}"`;
   const view = definition[ISOLATION]?.view(store);
   try {
-    const digest = await read(view?.store ?? store, resume);
-    if (digest === undefined)
-      throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
-    const isIterable =
-      typeof digest === "object" &&
-      !isBytes(digest) &&
-      [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
     let isFirst = true;
-    for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
+    for await (const bytes of bytesOfDigest(definition, await read(view?.store ?? store, resume))) {
       if (isFirst && view?.isBypassed() === false) resume();
       isFirst = false;
-      checkData(item, subject, "item");
-      // Members may cut a stream of bytes at different offsets.
-      yield isBytes(item) ? item : encodeData(item);
+      yield bytes;
     }
+    resume();
+    await view?.verify();
   } finally {
     view?.close();
+  }
+}
+
+async function* bytesOfDigest({ name }: { readonly name: string }, digest: unknown): AsyncGenerator<Uint8Array> {
+  const subject = `digest() of machine "${name}"`;
+  if (digest === undefined)
+    throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
+  const isIterable =
+    typeof digest === "object" &&
+    !isBytes(digest) &&
+    [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
+  for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
+    checkData(item, subject, "item");
+    // Members may cut a stream of bytes at different offsets.
+    yield isBytes(item) ? item : encodeData(item);
   }
 }

@@ -18,7 +18,7 @@ import {
   type TaggedDefinition,
 } from "./machine.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
-import { digestTables } from "./sqlite/digest.js";
+import { digestTables, MIGRATORS_TABLES } from "./sqlite/digest.js";
 import type { Executable, Queryable } from "./sqlite/driver.js";
 import { isAboutKeys } from "./sqlite/schema/foreign-keys.js";
 import { expectMigrations, needsSteps, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
@@ -147,14 +147,19 @@ function checkStrict(definition: { readonly name: string; readonly strict?: unkn
   if (!Array.isArray(except)) throw new TypeError(`except in ${what} is ${kindOf(except)}: give a list of tables`);
   for (const table of except) expectText(`a table in ${what}`, table);
   if (!(ISOLATION in definition)) throw new TypeError(`${what} needs sqliteStore: with another store, give a digest`);
-  return { except: [...new Set(except.map((table: string) => table.toLowerCase()))].sort() };
+  return { except: sortedNames(except) };
 }
 
 function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["strict"]): Digest | undefined {
   if (definition.digest !== undefined) return { method: "", read: definition.digest.bind(definition) };
-  if (strict === undefined) return undefined;
-  const { except } = strict;
-  return { method: `tables except ${JSON.stringify(except)}`, read: (db) => digestTables(db as Queryable, except) };
+  if (!(ISOLATION in definition)) return undefined;
+  const except = sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]);
+  const read = (db: unknown) => digestTables(db as Queryable, except);
+  return { method: `tables except ${JSON.stringify(except)}`, read, isImplicit: strict === undefined };
+}
+
+function sortedNames(tables: readonly string[]): string[] {
+  return [...new Set(tables.map((table) => table.toLowerCase()))].sort();
 }
 
 function newestDigestOf({ digest, previous }: Pick<Machine, "digest" | "previous">): Digest | undefined {

@@ -184,6 +184,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
 export interface Digest {
   /** Names how the digest is computed; empty for the application's own function. Only equal methods compare. */
   readonly method: string;
+  /** Whether the machine has asked for it neither with `digest` nor with `strict`. */
+  readonly isImplicit?: boolean;
   /** Reads the store's contents in a form that is equal on all members. See `DurableDefinition.digest`. */
   read(store: unknown, resume: () => void): unknown;
 }
@@ -225,8 +227,8 @@ export interface StateStore<State = unknown> {
    * @param digest for a durable store, that of the active version
    */
   comparedState?(resume: () => void, digest?: Digest): AsyncIterable<Uint8Array>;
-  /** Replaces `comparedState` in a cluster with members of 0.2.0, if that release compared other bytes. */
-  formerComparedState?(resume: () => void): AsyncIterable<Uint8Array>;
+  /** Like `comparedState`, for the state inside `rehearse`. Without this method, rehearsals are not compared. */
+  rehearsedState?(state: unknown, digest?: Digest): AsyncIterable<Uint8Array>;
   /** Roughly how many bytes the last comparison has read, if it gave only their hash. */
   readonly hashedBytes?: number;
   /**

@@ -139,32 +139,11 @@ class PlainStore<State> implements StateStore<State> {
   ) {}
 
   /** Streams the state. Commands wait only while it is encoded, not while it is written. Heartbeats continue. */
-  snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
-    return this.#encode(resume, true);
-  }
-
-  async *comparedState(): AsyncGenerator<Uint8Array> {
-    const { high, low, words } = await this.slicer.finish(hashInSteps(this.state as object));
-    this.hashedBytes = BYTES_PER_WORD * words;
-    const hash = new FieldWriter(8);
-    hash.u32(low >>> 0);
-    hash.u32(high >>> 0);
-    yield hash.take();
-  }
-
-  formerComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
-    return this.#encode(resume, false);
-  }
-
-  async *#encode(resume: () => void, mayShare: boolean): AsyncGenerator<Uint8Array> {
+  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
     const { state, subject, slicer } = this;
     const shared = await slicer.finish(checkState(state, subject));
-    if (shared.size > 0 && !mayShare)
-      throw new Error(
-        "its state has several references to one object, so it cannot be compared while a member runs metalraft 0.2.0",
-      );
     const frames: Uint8Array[] = [];
-    for (const frame of encodeState(state, shared, !mayShare)) {
+    for (const frame of encodeState(state, shared)) {
       frames.push(frame);
       if (!slicer.hasTime()) await slicer.next();
     }
@@ -172,6 +151,19 @@ class PlainStore<State> implements StateStore<State> {
     if (this.heap !== undefined) await slicer.finish(this.heap.check(state, shared, bytes));
     resume();
     yield* joinFrames(frames);
+  }
+
+  comparedState(): AsyncGenerator<Uint8Array> {
+    return this.rehearsedState(this.state);
+  }
+
+  async *rehearsedState(state: unknown): AsyncGenerator<Uint8Array> {
+    const { high, low, words } = await this.slicer.finish(hashInSteps(state as object));
+    this.hashedBytes = BYTES_PER_WORD * words;
+    const hash = new FieldWriter(8);
+    hash.u32(low >>> 0);
+    hash.u32(high >>> 0);
+    yield hash.take();
   }
 
   async rehearse(migrate: (state: unknown) => unknown): Promise<Undo> {

@@ -14,12 +14,10 @@ import { FieldWriter } from "../base/bytes.js";
 import type { ByteReader } from "./byte-stream.js";
 import { BasicEncoder } from "./cbor/encoder.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
-import { sortedItemsOf } from "./equality.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
 
 /** The private CBOR tag of a reference to a container. */
 const TAG_REFERENCE = 0x4d52_0002;
-const TAG_SORTED = 0x4d52_0003;
 /** The most items that one frame adds to a container. It is even, so that a key and its value stay together. */
 const ITEMS_PER_FRAME = 64;
 /** The most items of inline containers in one frame. This also bounds the depth of the recursion. */
@@ -60,9 +58,8 @@ export function* checkState(state: unknown, subject: string): Generator<undefine
 /**
  * Yields the frames of a state, which must not change meanwhile.
  * @param shared from {@link checkState}
- * @param sortsKeys makes the bytes independent of the order of the keys in objects. Such frames are for comparing, not for decoding
  */
-export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsKeys = false): Generator<Uint8Array> {
+export function* encodeState(state: unknown, shared: ReadonlySet<object>): Generator<Uint8Array> {
   const sharedIds = new Map<object, number>();
   /** The containers that have frames of their own, by id. */
   const containers: object[] = [[state]];
@@ -78,7 +75,6 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
     const isDictionary = Object.getPrototypeOf(object) === null;
     if (size <= room && !isDictionary) {
       room -= size;
-      if (sortsKeys && kind === "Object") return tagged(TAG_SORTED, sortedItemsOf(object), options);
       return TYPE_ENCODERS[type]?.(object, type, ...rest) ?? null;
     }
     const known = sharedIds.get(object);
@@ -92,11 +88,11 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
   const options = encodeOptions(encoders);
   for (const [id, container] of containers.entries()) {
     const kind = dataKindOf(container) as DataKind;
-    const items = sortsKeys && kind === "Object" ? sortedItemsOf(container) : itemsOf(container, kind);
+    const items = itemsOf(container, kind);
     for (let at = 0; at < items.length; at += ITEMS_PER_FRAME) {
       room = INLINE_ITEMS;
       frame = [id, ...items.slice(at, at + ITEMS_PER_FRAME)];
-      const bytes = (!sortsKeys && shortcut.encode(frame)) || cbor.encode(frame, options);
+      const bytes = shortcut.encode(frame) || cbor.encode(frame, options);
       const framed = new FieldWriter(4 + bytes.length);
       framed.value(bytes);
       yield framed.take();

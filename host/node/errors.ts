@@ -161,12 +161,12 @@ export class SnapshotError extends RejectionError {
   override readonly name = "SnapshotError";
 }
 
-/** This node's state differs from that of a majority of the members, so it serves no reads. */
+/** This node's state differs from that of the other members, so it serves no reads. A replica takes no commands either. */
 export class CorruptError extends RejectionError {
   override readonly name = "CorruptError";
   constructor() {
     super(
-      "this node's state differs from that of the other members: read from another one. " +
+      "this node's state differs from that of the other members: use another one. " +
         "Repair a replica with metalraft resync, and replace any other node",
     );
   }

@@ -11,6 +11,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { NodeFailedError } from "./errors.js";
+import type { Rule } from "./repair/verdict.js";
 import type { Runtime } from "./runtime.js";
 
 /** The options of `RaftNode`: its identity, the initial members, and one implementation of each trait. */
@@ -104,6 +105,11 @@ export interface ComparisonPolicy {
   trusted?(): readonly number[];
   /** Names the way in which the state is read at present. Members that differ in it are not compared with each other. */
   method?(): string;
+  /**
+   * Which members go on serving if their states differ. Default: "majority". With it, the caller hands over the lead.
+   * @internal
+   */
+  rule?(): Rule;
   /**
    * Called with the members that differ, and with those that took part in the round if it has just ended.
    * @internal

@@ -29,7 +29,7 @@ export type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "./options.
 export type { Progress } from "./peers.js";
 export type { ReadConsistency } from "./reads/reads.js";
 export type { NodeHealth } from "./repair/coordinator.js";
-export type { Corruption } from "./repair/state-comparison.js";
+export type { Corruption } from "./repair/verdict.js";
 export { EVENT_LOOP, type Runtime } from "./runtime.js";
 export type { MemberReport, NodeReport, NodeStatus } from "./status.js";
 
@@ -266,7 +266,7 @@ export class RaftNode<Result> {
     this.#engine.repairs.countRepair();
   }
 
-  /** Whether this node's state differs from that of a majority. Do not read its machine then. */
+  /** Whether a comparison has found this node's state to be wrong. Do not read its machine then. */
   get isCorrupt(): boolean {
     return this.#engine.repairs.comparison?.isOutlier === true;
   }

@@ -1,19 +1,20 @@
 /** Puts together the parts that keep a replica's members equal while their programs change, and collects their findings into its standing. */
 
 import { CATCHING_UP, STATE_DIFFERS } from "../member/readiness.js";
+import type { NodeId } from "../traits/transport.js";
 import { ApplyLag } from "./cluster/apply-lag.js";
 import { ClusterClock } from "./cluster/cluster-clock.js";
 import { HandOver } from "./cluster/hand-over.js";
 import { PeerMonitor } from "./cluster/peer-monitor.js";
 import type { ProgramStatus } from "./cluster/peer-status.js";
 import { Platforms, platformOf } from "./cluster/platforms.js";
-import { isResyncSource, type ProgramContext } from "./context.js";
+import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./copying/earlier-programs.js";
 import { StateReplacement } from "./copying/state-replacement.js";
 import { EditDetector } from "./divergence/edit-detector.js";
 import { PreviousGuard, type PreviousGuardOptions } from "./divergence/previous-guard.js";
 import { Resync } from "./divergence/resync.js";
-import { StateChecks } from "./divergence/state-checks.js";
+import { Verdicts } from "./divergence/verdicts.js";
 import type { ProgressFile } from "./faulty-code/progress-file.js";
 import { ReplayTracer } from "./faulty-code/replay-tracer.js";
 import { SkipAgreement } from "./faulty-code/skip-agreement.js";
@@ -31,6 +32,7 @@ import { FailedActivations } from "./upgrades/failed-activations.js";
 import { MissingNames } from "./upgrades/missing-names.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
 import { SchemaGuard } from "./upgrades/schema-guard.js";
+import { StateChecks } from "./upgrades/state-checks.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
 export interface GuardsOptions
@@ -39,6 +41,8 @@ export interface GuardsOptions
     Pick<PreviousGuardOptions, "onWrong"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
+  /** False with `compare: "never"`. */
+  readonly compares: boolean;
   readonly files: Pick<ReplicaParts, "disk" | "writeBackup">;
   readonly stalls: StallMonitor;
   readonly kept: KeptBundles | undefined;
@@ -51,6 +55,7 @@ export interface GuardsOptions
 
 export class ProgramGuards {
   readonly edits: EditDetector;
+  readonly verdicts: Verdicts;
   readonly monitor: PeerMonitor;
   readonly upgrades: Upgrades;
   readonly recovery: StateRecovery;
@@ -94,10 +99,15 @@ export class ProgramGuards {
     this.#skips = new SkipExchange(context, options.stalls, this.tracer);
     this.agreement = new SkipAgreement(context, monitor, replacement, options.stalls);
     this.stateChecks = new StateChecks(context);
-    this.schema = new SchemaGuard(context, options.schemas);
+    this.schema = new SchemaGuard(context, this.stateChecks, options.schemas);
     this.missingNames = new MissingNames(context);
     const agrees = () => monitor.compareAll().then(() => !this.seesDifference);
-    const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
+    const rehearsals = new Rehearsals(context, {
+      agrees,
+      comparesResults: () => options.compares && this.verdicts.isProven && context.peers().length > 0,
+      schema: this.schema,
+      onFailure: options.onMigrationFailed,
+    });
     const isCopying = () => replacement.fault !== undefined;
     const failedActivations = new FailedActivations(context, monitor, rehearsals, isCopying);
     const isActivating = () => failedActivations.isUndecided;
@@ -130,6 +140,7 @@ export class ProgramGuards {
       onHealed: options.onChecked,
     });
     this.edits = new EditDetector(context, this.previous, platforms);
+    this.verdicts = new Verdicts(context, monitor, this.edits);
     this.resync = new Resync(context, monitor, replacement, this.edits, options.files);
     this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
     this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
@@ -140,7 +151,7 @@ export class ProgramGuards {
     for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.replacement])
       part.open();
     const subscribers = [this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits];
-    this.monitor.open([...subscribers, this.#handOver, this.failedActivations]);
+    this.monitor.open([...subscribers, this.verdicts, this.rehearsals, this.#handOver, this.failedActivations]);
   }
 
   /** Heals a wrong state, or else prepares the replay. It runs in the machine's queue, before the first entry. */
@@ -151,8 +162,8 @@ export class ProgramGuards {
   standing(): Standing {
     const { interpreter, node, phases } = this.#context;
     const { bundles, missingNames, previous, resync, schema, stuck } = this;
-    // The last comparison has found this member in the minority, and no resync overrules that.
-    const isOutlier = node.isCorrupt && resync.fault === undefined && !isResyncSource(this.#context);
+    // The last comparison has gone against this member, and no resync overrules that.
+    const isOutlier = node.isCorrupt && resync.fault === undefined && !resync.overrulesVerdict;
     const reasons = {
       wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
       copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.replacement.fault,
@@ -168,14 +179,22 @@ export class ProgramGuards {
   get seesDifference(): boolean {
     const { edits, previous, resync } = this;
     const isReplacing = (previous.fault ?? resync.fault) !== undefined;
-    return edits.hasDifference || this.#context.node.health.corruption !== undefined || isReplacing;
+    return edits.peersWithOtherOutcomes.length > 0 || this.verdicts.hasDifference || isReplacing;
+  }
+
+  /** Notes the result of a comparison of states. See `ComparisonPolicy.onResult`. */
+  noteComparison(differing: readonly NodeId[], compared: readonly NodeId[]): void {
+    this.edits.noteComparison(differing, compared);
+    this.resync.noteComparison(compared);
+    this.verdicts.noteComparison(differing, compared);
+    // A leader that is wrong ends its work at once.
+    this.#options.onChecked();
   }
 
   /** Starts the guards' regular checks, once the phase "loaded" has begun. */
   start(): void {
     this.previous.start();
     this.resync.check();
-    this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();
     void this.monitor.run(() => {
       // Many changes of the record are not awaited, so a write that has failed is repeated here.
@@ -196,14 +215,16 @@ export class ProgramGuards {
   check(): void {
     this.previous.check();
     this.resync.check();
+    this.verdicts.check();
     this.#handOver.check();
     this.#options.onChecked();
   }
 
   /** Checks this member's program against the cluster's. This is the work of the phase "checking". */
   async checkProgram(): Promise<void> {
-    const { interpreter, node, peers, record } = this.#context;
-    if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
+    const { node, peers, record } = this.#context;
+    if (peers().length > 0 && this.#options.compares) this.stateChecks.checkDigest();
+    this.stateChecks.noteFields();
     this.agreement.reportIgnored();
     this.earlierPrograms.noteJoin();
     // The last run may have ended between a copy and its snapshot.
@@ -224,6 +245,8 @@ export class ProgramGuards {
     if (before.version > 0 && index > this.#context.phases.logEnd) this.upgrades.reportActivation(before, index);
     const { bundle, version } = this.#context.interpreter.versions;
     if (before.version > 0 && (before.version < version || before.bundle !== bundle)) this.stateChecks.checkFields();
+    if (before.version === 0) this.verdicts.noteAgreement(before.clusterVersion);
+    this.stateChecks.noteFields();
     if (before.version > 0 && before.version < version) this.failedActivations.notePass(index);
     this.previous.noteActivation(index);
     this.bundles?.activated();
@@ -252,8 +275,8 @@ export class ProgramGuards {
       cannotMigrate: this.rehearsals.isBackingOff,
       bundleState: this.bundles?.state,
       deployedUpTo: this.previous.deployedUpTo,
-      hasWrongState: this.previous.fault !== undefined,
       seesDifference: this.seesDifference,
+      isProven: this.verdicts.isProven,
       platform: platformOf(this.#context),
       resync: this.resync.order,
       hasResyncCopy: this.resync.hasCopy,

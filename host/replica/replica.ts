@@ -52,6 +52,7 @@ import { Skips } from "./state/skips.js";
 import { type StallListener, StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { noteBundle } from "./upgrades/bundle-guard.js";
+import { expectCurrentImport } from "./upgrades/imported-database.js";
 import { expectOwnMigrations } from "./upgrades/schema-guard.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
@@ -86,6 +87,7 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
     const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
     await checkRecoveredStore(parts.record, storedIndex);
     expectOwnMigrations(machine, store, parts);
+    await expectCurrentImport(machine, store, environment.directory);
     return new RunningReplica(machine, parts, { bundles, store, storedIndex }, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
@@ -382,7 +384,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onActivated: (before, index) => this.#guards.activated(before, index),
       onLoaded: (stateVersion) => {
         expectOwnMigrations(machine, loaded.store, parts);
-        this.#guards.stateChecks.loaded(stateVersion);
+        this.#guards.stateChecks.loaded(stateVersion, isDevelopment);
       },
       beforeCopy: (index, version) => this.#guards.replacement.beforeRestore(index, version),
       beforeSnapshot: (index) => this.#guards.resync.beforeSnapshot(index),
@@ -427,6 +429,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   ): ProgramGuards {
     return new ProgramGuards(this.#context, {
       stalls,
+      compares: this.#parts.compare !== "never",
       files: this.#parts,
       schemas: this.#parts.schemas,
       kept: this.#parts.bundles,
@@ -457,7 +460,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       comparison: {
         ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
-        onResult: (differing, compared) => this.#guards.edits.noteComparison(differing, compared),
+        onResult: (differing, compared) => {
+          this.calls.submitter.giveUpIfWrong();
+          this.#guards.noteComparison(differing, compared);
+        },
+        rule: () => this.#guards.verdicts.rule,
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,
       },

@@ -20,6 +20,7 @@ import { SQLITE_MUTANTS } from "./hosts/sqlite.js";
 import { STANDING_MUTANTS } from "./hosts/standings.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
+import { VERDICT_MUTANTS } from "./hosts/verdicts.js";
 import { WASM_MACHINE_MUTANTS } from "./hosts/wasm-machine.js";
 import type { HostMutant } from "./mutant.js";
 
@@ -42,6 +43,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,
+  ...VERDICT_MUTANTS,
   ...SKIP_VARIABLE_MUTANTS,
   ...OVERLAP_MUTANTS,
   ...INVARIANT_MUTANTS,

@@ -24,6 +24,16 @@ const programSchema = v.object({
 });
 export type Program = v.InferOutput<typeof programSchema>;
 
+export const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a node whose state is right';
+
+/** Says that replicas differ, and that those which still serve are no majority; undefined if that is not so. */
+export function checkAgreement(programs: readonly (Pick<Program, "standing"> | undefined)[]): string | undefined {
+  const responding = programs.filter((program) => program !== undefined);
+  const serving = responding.filter(({ standing }) => standing !== "wrong").length;
+  if (serving === responding.length || 2 * serving > programs.length) return undefined;
+  return `the nodes differ and no majority agrees, so only ${serving} of ${programs.length} may serve: ${RESYNC_HINT}`;
+}
+
 /** A member's own status. Unknown fields are kept, because `status --json` prints them. */
 export const memberStatusSchema = v.looseObject({
   cluster: v.string(),
@@ -36,7 +46,7 @@ export const memberStatusSchema = v.looseObject({
   snapshotActivity: text,
   running: flag,
   diskDamaged: flag,
-  /** Whether the member's state differs from a majority's. */
+  /** Whether the member's state has been found to be wrong. */
   corrupt: flag,
   /** The index of the configuration that has the members. */
   configurationIndex: v.optional(count),

@@ -12,16 +12,23 @@ import { say, sayJson, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { columns, nameNodes } from "./member-text.js";
 import { describeSkipped } from "./skipped-handlers.js";
-import { type MemberStatus, memberStatusSchema, type StatusResponse, statusSchema } from "./status-body.js";
+import {
+  checkAgreement,
+  type MemberStatus,
+  memberStatusSchema,
+  RESYNC_HINT,
+  type StatusResponse,
+  statusSchema,
+} from "./status-body.js";
 
 const EXAMPLES = `
 Example:
   metalraft status --node 127.0.0.1:8102
 
 The command asks this node for the members, and each member for its status. Exit status 0:
-a majority of the voters agrees on the leader, which can be reached.`;
+a majority of the voters agrees on the leader, which can be reached. If the states of replicas
+differ, a majority must agree on the state too.`;
 
-const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a node whose state is right';
 const SOUND_HINT = 'a standing describes the health of a node, and "sound" is the best';
 const SILENT = "it does not answer";
 const BLOCKED_HINT = "a handler or other code may be blocking it: look at its standard error, which may name the cause";
@@ -56,6 +63,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   const { asked, seen } = await askAll(answered, client, timeoutMs);
   const leader = leaderOf(asked);
   const lost = asked.find((member) => member.id === leader && isLost(member));
+  const disagreement = checkAgreement(asked.map(({ status }) => status?.program));
   if (flags.json === true) sayJson(report(seen, asked, leader));
   else {
     for (const line of [...table(seen, asked, leader), ...differenceText(asked), ...standingText(asked)]) say(line);
@@ -75,8 +83,9 @@ async function runStatus(flags: AdminFlags): Promise<void> {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
     }
     if (lost !== undefined) say(lostText(lost));
+    if (disagreement !== undefined) say(disagreement);
   }
-  if (leader === 0 || lost !== undefined) process.exitCode = 1;
+  if (leader === 0 || lost !== undefined || disagreement !== undefined) process.exitCode = 1;
 }
 
 /** Asks the members by the newest configuration that any of them has: a node that was removed does not learn of it. */
@@ -126,7 +135,11 @@ function healthText(status: Asked["status"]): string[] {
   const remedy = program === undefined ? "replace it" : RESYNC_HINT;
   return [
     ...(diskDamaged === true ? [damage] : []),
-    ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': ${remedy}`] : []),
+    ...(corrupt === true
+      ? [
+          `node ${id} serves no ${program === undefined ? "reads" : "calls"}, because its state differs from the others': ${remedy}`,
+        ]
+      : []),
   ];
 }
 
@@ -135,13 +148,13 @@ function withNodeName(reason: string): string {
   return reason.replace(/^(on )?member(?= \d)/, "$1node");
 }
 
-/** The lines for members whose states differ without a majority, so that no single member counts as wrong. */
+/** The lines for members that differ, while none of them counts as wrong. */
 function differenceText(asked: readonly Asked[]): string[] {
   if (!asked.some(({ status }) => status?.program?.seesDifference) || asked.some(({ status }) => status?.corrupt))
     return [];
   return [
     `the nodes differ, and their notices say why: ${RESYNC_HINT}`,
-    "the cluster cannot tell which node is wrong, so the standings do not show it",
+    "no node has been found to be wrong, so the standings do not show it",
   ];
 }
 

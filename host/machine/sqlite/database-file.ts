@@ -129,6 +129,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     return {
       store: this.reader.db,
       isBypassed: () => this.writer.hasIterators,
+      verify: async () => (performance.now() < this.#indexesDueAt ? undefined : this.#check()),
       close: () => {
         // Its iterators have then ended early, without an error.
         if (this.#isClosed) throw new Error("the database was closed while it was read");
@@ -137,13 +138,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     };
   }
 
-  /** Checks the database with its indexes, if those are due. */
-  async verify(): Promise<void> {
-    if (performance.now() < this.#indexesDueAt) return;
-    this.#pin();
-    await this.#check().finally(() => this.#unpin());
-  }
-
+  /** Checks the database's structure, and its indexes if they are due. Call it while the database is pinned. */
   async #check(): Promise<void> {
     const begun = performance.now();
     const withIndexes = begun >= this.#indexesDueAt;

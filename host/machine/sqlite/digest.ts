@@ -1,5 +1,5 @@
 /**
- * The built-in digest of a `strict` machine: for each table, its name and the sum of its rows' hashes. A sum does not depend on the order of
+ * The built-in digest of a SQLite machine: for each table, its name and the sum of its rows' hashes. A sum does not depend on the order of
  * the rows, so SQLite never has to sort. Members compare it across drivers and releases of SQLite, so it is a format.
  */
 
@@ -7,6 +7,15 @@ import { Hasher } from "../equality.js";
 import { isStoreFailure } from "../store-errors.js";
 import { type Queryable, type Statement, selectRows } from "./driver.js";
 import { quoteName, quoteText } from "./sql-text.js";
+
+/** The tables in which common migrators record each member's own time of a migration. They are never compared. */
+export const MIGRATORS_TABLES = [
+  "__drizzle_migrations",
+  "_prisma_migrations",
+  "knex_migrations",
+  "kysely_migration",
+  "mikro_orm_migrations",
+];
 
 /** The number of 32-bit words that are hashed between two pauses. */
 const WORDS_PER_STEP = 1 << 12;
@@ -46,7 +55,8 @@ export function* digestTables(db: Queryable, except: readonly string[]): Generat
 
 function* digestRows(statement: Statement<object>): Generator<unknown> {
   const rows = statement.iterate?.() ?? (statement.all?.() as object[] | undefined);
-  if (rows === undefined) throw new TypeError("strict needs a SQLite driver whose statements have iterate() or all()");
+  if (rows === undefined)
+    throw new TypeError("a digest needs a SQLite driver whose statements have iterate() or all()");
   const sum = { low: 0, high: 0 };
   let words = 0;
   for (const row of rows) {

@@ -24,7 +24,7 @@ export interface Facts extends MemberFacts {
   /** The machine's name; empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
   readonly id: NodeId;
-  /** Whether the directory belongs to a durable machine. Releases up to 1.3.0 do not note it. */
+  /** Whether the directory belongs to a durable machine. Older records lack it. */
   readonly isDurable?: boolean | undefined;
   /** The cluster's identity, in decimal; "0" until it is known. */
   readonly identity: string;
@@ -35,7 +35,7 @@ export interface Facts extends MemberFacts {
   readonly versionEntries?: Readonly<Record<number, string>>;
   /** By index, the activations whose migration has failed on this member. */
   readonly failedActivations?: Readonly<Record<number, ActivationFailure>> | undefined;
-  /** The index of the latest activation whose new version this member has reached. Release 1.0.0 does not note it. */
+  /** The index of the latest activation whose new version this member has reached. Older records lack it. */
   readonly migratedAt?: number;
   /** The version of the program that runs, and the index up to which earlier programs had computed the outcomes (replica/divergence/previous-guard.ts). */
   readonly program?: { readonly version: number; readonly since: number };
@@ -43,8 +43,12 @@ export interface Facts extends MemberFacts {
   readonly hasWrongState?: true | undefined;
   /** The index up to which the outcomes may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
-  /** The peers that have had another outcome or state since the last resync. Release 1.0.0 does not note them. */
+  /** The peers that have had another outcome or state since the last resync. */
   readonly differingPeers?: readonly NodeId[];
+  /** Set once the members are known to have had one state, so that any difference binds them (replica/divergence/verdicts.ts). */
+  readonly isProven?: true;
+  /** The paths of the fields in `initial` of the code that has run last (replica/upgrades/state-checks.ts). */
+  readonly initialFields?: readonly string[] | undefined;
   /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
   readonly slowCommands?: SkippedCommands | undefined;
   /** The number of the last resync for which this member has tried to save its own state. */
@@ -55,7 +59,7 @@ export interface Facts extends MemberFacts {
   readonly intactIndex?: number | undefined;
   /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
   readonly copiedIndex?: number;
-  /** The machine's version in the last such state. Releases up to 1.1.0 do not note it. */
+  /** The machine's version in the last such state. Older records lack it. */
   readonly copiedVersion?: number;
   /** The index that a state needs for this joined member to run the log on it (copying/earlier-programs.ts). */
   readonly joinedAt?: number;

@@ -18,7 +18,8 @@ import type { Snapshots } from "../snapshot/snapshots.js";
 import { LiveRepair } from "./live-repair.js";
 import { RepairClient, respond } from "./protocol.js";
 import { StartupRepair } from "./startup-repair.js";
-import { type Corruption, StateComparison } from "./state-comparison.js";
+import { StateComparison } from "./state-comparison.js";
+import type { Corruption } from "./verdict.js";
 
 /** ms between two steps of the background work. */
 const STEP_MS = 1000;

@@ -3,7 +3,7 @@
  * cluster share one, and the next leader may have a shorter log.
  *
  * So each process counts the digests that it computes and the rounds that it leads. A result carries the counts of its
- * round. Releases up to 1.3.2 send none, and their results always pass.
+ * round.
  */
 
 /** The values of counters, by name. The names are unique to a process. */
@@ -29,8 +29,7 @@ export class RoundOrder {
    * Records a result, unless it is outdated.
    * @param isCompared whether the result judges a digest of this member
    */
-  passes(counts: Counts | undefined, isCompared: boolean): boolean {
-    if (counts === undefined) return true;
+  passes(counts: Counts, isCompared: boolean): boolean {
     const isNew = (name: string) => (counts[name] ?? 0) > (this.#passed.get(name) ?? 0);
     // Rounds may overlap, so only this member's own count orders the verdicts on it. One from before its start has none.
     if (!(isCompared ? isNew(this.incarnation) : Object.keys(counts).every(isNew))) return false;

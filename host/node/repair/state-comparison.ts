@@ -2,10 +2,10 @@
  * Compares the members' states. Checksums cannot find a state that went wrong before it was written: by a bug, or in memory.
  *
  * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
- * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until it agrees in a later round.
- * It notes that on its disk, because its state usually survives a restart, and the leader may not know.
+ * sends the result to all. verdict.ts says which members are outliers, and serve no reads until they agree in a later round.
+ * An outlier notes that on its disk, because its state usually survives a restart, and the leader may not know.
  *
- * A board, or a release without comparisons, leads no rounds. A member whose leader does not respond leads a round itself.
+ * A board, or a member without a digest, leads no rounds. A member whose leader does not respond leads a round itself.
  */
 
 import { createSha256 } from "../../base/system.js";
@@ -22,6 +22,7 @@ import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
 import { type Counts, RoundOrder } from "./round-order.js";
+import { type Corruption, describeVerdict, judge, NO_CORRUPTION, sortedIds } from "./verdict.js";
 
 /** The usual interval between comparisons, in ms, and the average hashing rate that limits it for large states. */
 const INTERVAL_MS = 30_000;
@@ -38,18 +39,6 @@ const TIMEOUT_MS = 3000;
 const MIN_BYTES_PER_MS = 4000;
 const BUSY_POLL_MS = 20;
 
-/** The members whose states differed when they were last compared. */
-export interface Corruption {
-  /** The index of the latest comparison. */
-  readonly index: number;
-  /** Members that differ from a majority. */
-  readonly outliers: readonly NodeId[];
-  /** Members that differ from each other, without a majority among them. */
-  readonly disputed: readonly NodeId[];
-}
-
-const NO_CORRUPTION: Corruption = { index: 0, outliers: [], disputed: [] };
-
 /** The state as of one moment, in pieces. If reading it fails, the node abstains from that round. */
 export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
@@ -61,7 +50,7 @@ interface DigestRequest {
   readonly timeout: number;
   /** The way in which the state is read. Members that differ in it are not compared: see `ComparisonPolicy.method`. */
   readonly method?: string;
-  /** Release 1.4.0 responds with a {@link Digest} only on request. */
+  /** Always set. Without it, a member of the previous release responds with the bare text. */
   readonly wantsCounts?: boolean;
 }
 
@@ -69,19 +58,23 @@ interface Digest {
   /** Empty if the member abstains. */
   readonly text: string;
   readonly counts?: Counts;
+  /** Whether the member is an outlier already. A leader that has restarted does not know that. */
+  readonly isOutlier?: boolean;
+}
+
+/** The result of a comparison, as its leader sends it. `compared` are the members that took part. */
+interface Announcement {
+  readonly get: "nothing";
+  readonly result: Corruption;
+  readonly compared: readonly NodeId[];
+  readonly counts: Counts;
 }
 
 type Request =
   | DigestRequest
   /** Asks for the latest result. A member sends it after its start, or when a comparison is overdue. */
   | { readonly get: "result"; readonly isOverdue?: boolean }
-  /** Announces the result of a comparison. `compared` are the members that took part. */
-  | {
-      readonly get: "nothing";
-      readonly result: Corruption;
-      readonly compared?: readonly NodeId[];
-      readonly counts?: Counts;
-    };
+  | Announcement;
 
 export interface StateComparisonOptions {
   readonly policy?: ComparisonPolicy | undefined;
@@ -101,7 +94,7 @@ export interface StateComparisonOptions {
 
 export class StateComparison {
   result = NO_CORRUPTION;
-  /** The index of the last round that this node took part in, if it was an outlier there. It stays one in the rounds that it misses. */
+  /** The index of the last round that this node took part in, if a majority has outvoted it there. */
   differedAt: number | undefined;
   readonly #options: StateComparisonOptions;
   readonly #order: RoundOrder;
@@ -109,6 +102,7 @@ export class StateComparison {
   #begun = 0;
   /** The digest that waits for its index. */
   #wanted: { readonly index: number; settle(state?: State): void } | undefined;
+  #announcement: Announcement | undefined;
   #isHashing = false;
   #isBusy = false;
   /** Whether the disk says that this node is an outlier, and whether that is being changed. */
@@ -148,6 +142,7 @@ export class StateComparison {
   clear(): void {
     this.result = NO_CORRUPTION;
     this.differedAt = undefined;
+    this.#announcement = undefined;
     this.#save().catch(() => undefined);
   }
 
@@ -202,10 +197,16 @@ export class StateComparison {
   }
 
   async #lead(): Promise<void> {
-    const { context, handOver } = this.#options;
+    const { context, handOver, policy } = this.#options;
     if (this.#isDue()) await this.#round();
-    // Its responses to writes and its snapshots come from the wrong state.
-    if (this.isOutlier && context.core.role === Role.LEADER) await handOver();
+    // An outlier that has missed its verdict would serve until the next round.
+    else if (this.#announcement !== undefined) this.#announce(this.#announcement, this.result.outliers);
+    // Its responses to writes and its snapshots come from the wrong state. A replica picks its successor itself.
+    if (this.isOutlier && context.core.role === Role.LEADER && policy?.rule === undefined) await handOver();
+  }
+
+  #announce(announcement: Announcement, members: readonly NodeId[]): void {
+    for (const member of members) if (member !== this.#options.context.id) void this.#ask(member, announcement);
   }
 
   #isDue(): boolean {
@@ -252,7 +253,7 @@ export class StateComparison {
 
   /** @returns whether all members that hold a state have taken part */
   async #round(onDigests?: DigestListener): Promise<boolean> {
-    const { context } = this.#options;
+    const { context, policy } = this.#options;
     const { core, id } = context;
     const isLeader = core.role === Role.LEADER;
     const members = this.#members();
@@ -260,7 +261,7 @@ export class StateComparison {
     if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return true;
     this.#isRoundWanted &&= !isLeader;
     this.#lastIndex = core.last;
-    const method = this.#options.policy?.method?.() ?? "";
+    const method = policy?.method?.() ?? "";
     const request = {
       get: "digest",
       index: core.last,
@@ -269,37 +270,34 @@ export class StateComparison {
       ...(method !== "" && { method }),
     } as const;
     const counts = this.#order.countRound();
+    const digests = new Map<NodeId, string>();
+    const knownOutliers: NodeId[] = [];
     const ask = async (member: NodeId) => {
       const digest = await (member === id ? this.#countedDigest(request) : this.#ask<Digest>(member, request));
       Object.assign(counts, digest?.counts);
-      return digest?.text;
+      if (digest?.text) digests.set(member, digest.text);
+      if (digest?.isOutlier === true) knownOutliers.push(member);
     };
-    const digests = await Promise.all(holders.map(ask));
+    await Promise.all(holders.map(ask));
     this.#lastRound = context.now();
-    const responses = holders.flatMap((member, i) =>
-      digests[i] !== "" && digests[i]?.startsWith(method) ? [[member, digests[i]] as const] : [],
-    );
-    onDigests?.(new Map(responses));
+    onDigests?.(digests);
+    const before = { ...this.result, outliers: sortedIds(this.result.outliers, knownOutliers) };
+    const rule = policy?.rule?.() ?? "majority";
+    const round = { index: request.index, digests, members: holders, rule, trusted: policy?.trusted?.() };
     // The only state is the right one.
-    const before = holders.length > 1 ? this.result : NO_CORRUPTION;
-    const result = compareDigests(
-      before,
-      request.index,
-      new Map(responses),
-      holders,
-      this.#options.policy?.trusted?.(),
-    );
-    const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
-    if (this.#order.passes(counts, compared.includes(id))) this.#adopt(result, compared);
+    const result = judge(holders.length > 1 ? before : NO_CORRUPTION, round);
+    const compared = digests.size >= Math.min(2, holders.length) ? holders.filter((each) => digests.has(each)) : [];
+    const announcement = { get: "nothing", result, compared, counts } as const;
+    this.#receive(announcement);
     // A follower that has compared nothing may be cut off, and know less than the others.
     if (!isLeader && compared.length === 0) return false;
-    for (const member of members)
-      if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared, counts });
+    const everybody = members.map((member) => member.id);
+    this.#announce(announcement, everybody);
     return compared.length === holders.length;
   }
 
   async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
-    const { core, id, running } = this.#options.context;
+    const { core, running } = this.#options.context;
     if (!running) throw new Error("the node is not running");
     if (request.get === "result") {
       this.#isRoundWanted ||= request.isOverdue !== true && core.rolesOf(from) !== 0;
@@ -307,10 +305,18 @@ export class StateComparison {
     }
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
     if (request.get === "digest") return encodeJson(await this.#countedDigest(request));
-    if (!this.#order.passes(request.counts, request.compared?.includes(id) === true)) return encodeJson(null);
-    this.#lastRound = this.#options.context.now();
-    this.#adopt(request.result, request.compared);
+    this.#receive(request);
     return encodeJson(null);
+  }
+
+  /** Adopts the result of a round, unless it is outdated. */
+  #receive(announcement: Announcement): void {
+    const { compared, counts, result } = announcement;
+    const { context } = this.#options;
+    if (!this.#order.passes(counts, compared.includes(context.id))) return;
+    this.#lastRound = context.now();
+    this.#announcement = announcement;
+    this.#adopt(result, compared);
   }
 
   /** Sends a request to a member; undefined if it does not answer. */
@@ -328,7 +334,7 @@ export class StateComparison {
 
   async #countedDigest(request: DigestRequest): Promise<Digest> {
     const text = await this.#digest(request);
-    return text === undefined ? { text: "" } : { text, counts: this.#order.countDigest() };
+    return text === undefined ? { text: "" } : { text, counts: this.#order.countDigest(), isOutlier: this.isOutlier };
   }
 
   /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */
@@ -365,7 +371,6 @@ export class StateComparison {
       }
       this.#bytes = bytes;
       this.#cost = context.now() - begun;
-      // A release that knows no methods responds to every request, but with the hash alone.
       return method + hash.digest().join();
     } catch {
       return undefined;
@@ -398,52 +403,27 @@ export class StateComparison {
   }
 
   /** @param compared the members that took part in the round, if it has just ended */
-  #adopt(result: Corruption | undefined, compared: readonly NodeId[] = []): void {
-    const { context } = this.#options;
-    if (result === undefined || !context.running) return;
+  #adopt(result: Corruption, compared: readonly NodeId[] = []): void {
+    const { context, policy } = this.#options;
+    if (!context.running) return;
     const { id } = context;
-    const { disputed, index } = result;
+    const { disputed, index, largestGroup } = result;
     // A leader that has restarted knows no outliers.
     const remains = this.isOutlier && (!compared.includes(id) || disputed.includes(id));
-    const outliers = [...new Set([...result.outliers, ...(remains ? [id] : [])])].sort((a, b) => a - b);
+    const outliers = sortedIds(result.outliers, remains ? [id] : []);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const isCorrupt = outliers.length + disputed.length > 0;
-    if (compared.includes(id)) this.differedAt = outliers.includes(id) ? index : undefined;
+    if (compared.includes(id))
+      this.differedAt = outliers.includes(id) && largestGroup === undefined ? index : undefined;
     this.#hasResult = true;
-    this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
-    this.#options.policy?.onResult?.([...outliers, ...disputed], compared);
+    this.result = isCorrupt ? { ...result, outliers } : NO_CORRUPTION;
+    policy?.onResult?.([...outliers, ...disputed], compared);
     if (!isNews) return;
     this.#save().catch((error: unknown) => context.fail(`node ${id} stopped while it checked its data`, error));
-    const hint = this.#options.policy?.explain();
-    const message =
-      outliers.length > 0
-        ? `the state of node ${outliers.join(", ")} differs from the others' at index ${index}, so it serves no reads: ${hint ?? "replace it"}`
-        : `the states of nodes ${disputed.join(", ")} differ at index ${index}, and no majority tells which one is right${hint === undefined ? "" : `: ${hint}`}`;
+    const hint = policy?.explain() ?? (outliers.length > 0 ? "replace it" : undefined);
+    const message = `${describeVerdict(this.result)}${hint ? `: ${hint}` : ""}`;
     context.notice(
       isCorrupt ? { kind: "corrupt", message } : { kind: "states-agree", message: "the members' states agree again" },
     );
   }
-}
-
-/** The result after a round. A member that did not take part keeps its standing. */
-export function compareDigests(
-  before: Corruption,
-  index: number,
-  digests: ReadonlyMap<NodeId, string>,
-  members: readonly NodeId[],
-  trusted: readonly NodeId[] = [],
-): Corruption {
-  const compared = digests.size > 1 ? [...digests.keys()] : [];
-  const majorityOf = (votes: readonly string[]) =>
-    votes.find((digest) => 2 * votes.filter((other) => other === digest).length > votes.length);
-  const majority = majorityOf(trusted.flatMap((id) => digests.get(id) ?? [])) ?? majorityOf([...digests.values()]);
-  const absent = (ids: readonly NodeId[]) => ids.filter((id) => members.includes(id) && !compared.includes(id));
-  const differing = compared.filter((id) => digests.get(id) !== majority);
-  const isOutlier = (id: NodeId) => majority !== undefined || before.outliers.includes(id);
-  const disputed = [...absent(before.disputed), ...differing.filter((id) => !isOutlier(id))];
-  return {
-    index,
-    outliers: [...absent(before.outliers), ...differing.filter(isOutlier)].sort((a, b) => a - b),
-    disputed: disputed.length > 1 ? disputed.sort((a, b) => a - b) : [],
-  };
 }

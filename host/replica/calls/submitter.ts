@@ -11,8 +11,9 @@
 
 import { invariant } from "../../base/invariant.js";
 import { encodeData } from "../../machine/codec.js";
+import { STATE_DIFFERS } from "../../member/readiness.js";
 import type { MemberRuntime } from "../../member/runtime.js";
-import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
+import { CorruptError, OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
 import { EntryKind, encodeEntry, kindOfEntry, setSession } from "../state/entry.js";
@@ -116,6 +117,7 @@ export class Submitter implements SessionClient {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new StoppedError(this.#closeReason);
       const { limits, node } = this.#options;
+      if (node.isCorrupt) throw new CorruptError();
       if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
       const pending = new Pending(name, entry, options?.signal, mayPark, pack, resolve, reject, this.#expire);
       limits.enter(pending, options?.timeout);
@@ -164,6 +166,12 @@ export class Submitter implements SessionClient {
         : new StoppedError(`${reason}: command "${pending.name}" did not take effect`);
       this.#settle(pending, { error });
     }
+  }
+
+  /** Gives up the pending commands if this member's state is wrong, because their outcomes would come from it. */
+  giveUpIfWrong(): void {
+    if (!this.#options.node.isCorrupt) return;
+    for (const pending of [...this.#queued(), ...this.#parked]) pending.expire(STATE_DIFFERS);
   }
 
   registered(nonce: unknown, session: number): void {

@@ -38,10 +38,10 @@ export interface ProgramStatus {
    * while it runs the active version as its own.
    */
   readonly deployedUpTo: number;
-  /** Whether the member has run a wrong `previous`, and is not healed yet. */
-  readonly hasWrongState: boolean;
   /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference: boolean;
+  /** Whether the members are known to have had one state. See divergence/verdicts.ts. */
+  readonly isProven?: boolean;
   readonly platform?: MemberPlatform | undefined;
   /** The latest resync order that the member knows. */
   readonly resync: ResyncOrder;

@@ -41,7 +41,7 @@ interface Request {
   readonly piece: number;
   /** The index of an entry that the state must include. */
   readonly index: number;
-  /** Release 1.4.0 sends batches and checksums only on request. */
+  /** Always set: a member of the previous release sends batches and checksums only on request. */
   readonly wantsBatch?: true;
   readonly wantsChecksum?: true;
   /** Set if the request only keeps the transfer alive. */

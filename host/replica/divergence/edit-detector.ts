@@ -41,9 +41,9 @@ export class EditDetector implements PeerSubscriber {
     this.#context = context;
   }
 
-  get hasDifference(): boolean {
+  get peersWithOtherOutcomes(): NodeId[] {
     const { interpreter, peers } = this.#context;
-    return peers().some((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
+    return peers().filter((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
   }
 
   /** Forgets a difference once either member has loaded a later state. The comparison of states then takes over. */
@@ -198,7 +198,7 @@ export class EditDetector implements PeerSubscriber {
       return `the programs differ in ${nameCommands(names)}, between member ${id} and ${nameMembers(members)}. ${HINT}${this.platforms.note()}`;
     }
     const except = interpreter.versions.machine.digest?.method
-      ? " If a table may differ, as one with the times of migrations does, list it in strict.except."
+      ? " If a table may differ, list it in strict.except."
       : "";
     const platforms = this.platforms.explain();
     if (platforms !== undefined)

@@ -33,7 +33,7 @@ import { RIGHTS } from "../standing.js";
 import type { EditDetector } from "./edit-detector.js";
 import { disagreeOnRule } from "./skip-disputes.js";
 
-/** The most comparisons of states after a resync. A member with `compare: "never"` must not keep them going. */
+/** The most attempts to compare the source's state with the others' before a resync. */
 const MAX_ROUNDS = 3;
 
 /** The later of two orders, or the progress that either copy of one order knows. */
@@ -51,11 +51,10 @@ export class Resync implements PeerSubscriber {
   #followedAt = 0;
   /** This member's own work for the order, while it is in progress. */
   #following: Promise<void> | undefined;
-  #comparing: Promise<void> | undefined;
-  /** The number of comparisons that this member owes as the leader, so that the alarm ends with the difference. */
-  #roundsLeft = 0;
   /** The number of the latest order when this run last saved its state from a snapshot. */
   #savedAfter: number | undefined;
+  /** The order that was current when this run last took part in a comparison of states. */
+  #comparedUnder: ResyncOrder | undefined;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
 
   constructor(
@@ -91,6 +90,18 @@ export class Resync implements PeerSubscriber {
     const members = [id, ...peers()];
     const sound = members.filter((member) => !isResyncPending(this.context, member));
     return sound.length < members.length ? sound : undefined;
+  }
+
+  /** Whether this member has the state that the operator has chosen, whatever an earlier comparison has found. */
+  get overrulesVerdict(): boolean {
+    const { context } = this;
+    return (
+      isResyncSource(context) || (this.#comparedUnder !== this.order && this.trusted?.includes(context.id) === true)
+    );
+  }
+
+  noteComparison(compared: readonly NodeId[]): void {
+    if (compared.includes(this.context.id)) this.#comparedUnder = this.order;
   }
 
   /**
@@ -139,7 +150,6 @@ export class Resync implements PeerSubscriber {
     this.edits.forget();
     // Without a digest, all members copy the source, and no comparison can confirm that.
     if (!this.context.interpreter.versions.isComparable) this.context.node.clearAlarm();
-    this.#roundsLeft = MAX_ROUNDS;
     this.check();
   }
 
@@ -147,7 +157,6 @@ export class Resync implements PeerSubscriber {
   check(): void {
     if (!this.context.phases.hasReached("loaded")) return;
     if (this.#hasWork) this.#following ??= this.#follow();
-    if (this.context.node.isLeader && !this.#isPending && this.#roundsLeft > 0) this.#comparing ??= this.#compare();
   }
 
   /**
@@ -327,12 +336,5 @@ export class Resync implements PeerSubscriber {
     );
     invariant(interpreter.index === position.index, "no entry is applied during the backup of a state");
     notice({ kind: "resync-backup", message });
-  }
-
-  async #compare(): Promise<void> {
-    const { order } = this;
-    this.#roundsLeft--;
-    if ((await this.context.node.compareStates()) && order === this.order) this.#roundsLeft = 0;
-    this.#comparing = undefined;
   }
 }

@@ -101,9 +101,9 @@ export class Operations {
     return this.context.signal.aborted;
   }
 
-  /** Whether this member knows of members that differ. No version is activated then. */
+  /** Whether this member knows of members that differ, even if that is only reported. */
   get seesDifference(): boolean {
-    return this.guards.seesDifference;
+    return this.guards.seesDifference || this.context.node.health.corruption !== undefined;
   }
 
   /** Says why the replica is not ready; undefined if it is. */
@@ -147,11 +147,9 @@ export class Operations {
   async resync(from: NodeId, timeout: number): Promise<ResyncOrder> {
     const { id, leader } = this.context.node.status;
     const member = leader || id;
-    const after = (await this.admin.send(member, { kind: "view" }, timeout)).program?.resync?.number;
-    if (after === undefined)
-      throw new BadChangeError(`member ${member} runs an earlier release of metalraft: upgrade it`);
-    const order = (await this.admin.send(member, { kind: "resync", from, after }, timeout)).program?.resync;
-    if (order?.from !== from) throw new BadChangeError(`a resync from member ${order?.from} has come first`);
+    const after = (await this.admin.send(member, { kind: "view" }, timeout)).program.resync.number;
+    const order = (await this.admin.send(member, { kind: "resync", from, after }, timeout)).program.resync;
+    if (order.from !== from) throw new BadChangeError(`a resync from member ${order.from} has come first`);
     return order;
   }
 
@@ -170,7 +168,7 @@ export class Operations {
     if (target.every((each) => statuses.get(each.id)?.standing === "wrong")) return;
     if (isForced && (silent.length > 0 || target.some((each) => isResyncPending(this.context, each.id)))) return;
     if (silent.length === target.length) throw new NoQuorumError();
-    // The commands of all releases try again after this error, so they wait for the copy.
+    // The commands try again after this error, so they wait for the copy.
     throw Object.assign(new ChangePendingError(), {
       message: `no other member that responds has copied the state of ${nameMembers(leaving)} yet`,
     });

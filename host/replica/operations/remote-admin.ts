@@ -29,14 +29,14 @@ export interface ProgramView {
   /** The reason for the member's standing. */
   readonly fault?: string | undefined;
   /** The member's runtime, processor and database. */
-  readonly platform?: MemberPlatform | undefined;
-  readonly resync?: ResyncOrder;
+  readonly platform: MemberPlatform | undefined;
+  readonly resync: ResyncOrder;
   readonly unreadyReason?: string | undefined;
   /** Whether the member knows of members that differ in an outcome or in their states. */
-  readonly seesDifference?: boolean;
+  readonly seesDifference: boolean;
   /** The member's standing: what it may do now. */
-  readonly standing?: StandingName;
-  readonly skipped?: readonly SkippedHandler[];
+  readonly standing: StandingName;
+  readonly skipped: readonly SkippedHandler[];
   /** Why the member's release is not activated: its bundle is refused, or its migration fails, on any member. */
   readonly activationFailure?: string | undefined;
 }
@@ -46,7 +46,7 @@ export interface MemberView extends NodeReport {
   readonly diskDamaged: boolean;
   readonly corrupt: boolean;
   /** The member's report on its program. */
-  readonly program?: ProgramView;
+  readonly program: ProgramView;
 }
 
 type Order =

@@ -38,6 +38,7 @@ import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
+import { describeMissingDigest } from "../upgrades/state-checks.js";
 import { notAloneError } from "./lone-start.js";
 import { describeRefusal } from "./other-members.js";
 
@@ -215,6 +216,8 @@ async function assemble(
   const { machine = program, bundles } = (await openBundles?.(data).catch(release)) ?? {};
   const directory = async () => parts.directory?.();
   const mayFound = !parts.record.facts.hasLog && restore === undefined && options.join === undefined;
+  if (mayFound && members.length > 1 && machine.isDurable && !machine.digest && options.compare !== "never")
+    release(new TypeError(describeMissingDigest(machine)));
   if (bundles !== undefined && mayFound)
     await watchInitial(machine, watching, () => tryInitial(machine, directory)).catch(release);
   const schemas = await watchInitial(machine, watching, () => ExpectedSchemas.read(machine, directory));

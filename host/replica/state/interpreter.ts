@@ -144,7 +144,7 @@ export interface InterpreterOptions extends VersionsOptions {
   calls?(): CallListeners;
   /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
   readonly acceptsEdit?: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
-  /** Called when an activation has been applied. */
+  /** Called when an activation has been applied. `before` has the cluster version at that entry. */
   onActivated?(before: MachineVersion, index: number): void;
   /** Called before a snapshot or a peer's state at this index replaces a durable store. */
   beforeCopy?(index: number, version: number): Promise<void>;
@@ -521,7 +521,7 @@ export class Interpreter {
       throw this.#activationError(activation, index, "the error came before this start");
     const loading = index > this.#storedIndex ? this.versions.loadCode(activation) : undefined;
     if (loading !== undefined) return loading.then(() => this.#activate(activation, origin));
-    const before = this.versions.active;
+    const before = { ...this.versions.active, clusterVersion: this.versions.clusterVersion };
     const changesState = index > this.#storedIndex && activation.version > before.version;
     if (changesState) {
       this.#expectBundle(activation);

@@ -7,13 +7,12 @@
  * `transaction` may set one for its commands, as ORMs do.
  */
 
-import { SHARED_CONTEXT } from "../../base/system.js";
+import { createSha256, SHARED_CONTEXT } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
-import type { MaybePromise, StateStore } from "../../machine/machine.js";
+import type { Digest, MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
 import { Batches, type QueuedEntry } from "./batches.js";
-import { ClusterVersion } from "./cluster-version.js";
 import { isActivation } from "./entry.js";
 import type { Interpreter } from "./interpreter.js";
 
@@ -238,20 +237,38 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Reads the state for a comparison. If it throws, the member takes no part in this comparison. */
   async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, onDigestError, store } = this.#options;
-    const { clusterVersion, machine } = interpreter.versions;
+    const { machine, version } = interpreter.versions;
     const isDurable = store.durability !== undefined;
     if (!interpreter.versions.isComparable) throw new Abandoned("this version has no digest");
+    // Empty stores would outvote an imported database.
+    if (version === 0) throw new Abandoned("the cluster is not founded yet");
     if (interpreter.isAhead) throw new Abandoned("the store is still ahead of the log");
     // A database may not allow a query beside the statements of a snapshot.
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
     const restoration = this.#restoration;
-    const former = clusterVersion < ClusterVersion.KEYS ? store.formerComparedState?.(resume) : undefined;
     try {
-      yield* former ?? store.comparedState?.(resume, machine.digest) ?? [];
+      yield* store.comparedState?.(resume, machine.digest) ?? [];
     } catch (error) {
       // After `resume`, a restoration may close the store that is being read.
       if (!this.#isClosed && restoration === this.#restoration) onDigestError(error);
       throw error;
+    }
+  }
+
+  /** The hash of a state inside a rehearsal; undefined if the store cannot give one. */
+  async hashRehearsed(state: unknown, digest: Digest | undefined): Promise<string | undefined> {
+    const { slicer, store } = this.#options;
+    if (store.rehearsedState === undefined) return undefined;
+    const hash = createSha256();
+    try {
+      for await (const piece of store.rehearsedState(state, digest)) {
+        hash.update(piece);
+        if (!slicer.hasTime()) await slicer.next();
+      }
+      return hash.digest().join();
+    } catch {
+      // The comparison after the activation reports a digest that fails.
+      return undefined;
     }
   }
 

@@ -322,7 +322,7 @@ export class Versions {
    */
   async rehearse(
     version: number,
-    inspect?: (state: unknown) => void,
+    inspect?: (state: unknown) => unknown,
     time = this.logTime(),
   ): Promise<Undo | undefined> {
     const chain = chainOf(this.#own);

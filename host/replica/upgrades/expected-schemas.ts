@@ -6,9 +6,6 @@ import type { Machine } from "../../machine/machine.js";
 import { type Columns, findMissing, type Missing } from "../../machine/sqlite/schema/columns.js";
 
 const MAX_NAMED = 5;
-/** The hint for an imported database, which counts as one of the running version, so that `migrate` never sees it. */
-export const IMPORT_HINT =
-  "If you have just imported this database, migrate the original file first, and import it again into a new cluster";
 
 export interface SchemaGap {
   /** Names the missing tables and columns, and the remedy. */
@@ -60,7 +57,7 @@ export class ExpectedSchemas {
       version < this.newest.version
         ? describeWrongPrevious(`initial() of previous (version ${version}) makes`, names)
         : `initial() of version ${version} makes ${names}, which the database lacks. initial() runs only for a new cluster: change the ` +
-          `schema with a higher version and migrate. ${IMPORT_HINT}`,
+          `schema with a higher version and migrate`,
     );
   }
 

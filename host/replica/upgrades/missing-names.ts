@@ -9,7 +9,7 @@ import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { columnsOf, findMissing, type Missing, missingNameIn } from "../../machine/sqlite/schema/columns.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
-import { describeWrongPrevious, IMPORT_HINT, nameMissing } from "./expected-schemas.js";
+import { describeWrongPrevious, nameMissing } from "./expected-schemas.js";
 import { readColumns } from "./schema-guard.js";
 
 const MAX_NAME_LENGTH = 64;
@@ -41,8 +41,7 @@ export class MissingNames {
     const { id, notices } = this.context;
     const message =
       `on member ${id}, a call needs the table or column ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}, which the database lacks. If you have ` +
-      "added it to initial(), which runs only for a new cluster, change the schema with a higher version and migrate. " +
-      IMPORT_HINT;
+      "added it to initial(), which runs only for a new cluster, change the schema with a higher version and migrate";
     notices.once({ kind: "schema-differs", message }, "missing names");
   }
 

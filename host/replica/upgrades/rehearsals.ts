@@ -6,6 +6,9 @@
  *   failed     requests fail at once until a time, because commands may repair the data
  *   given up   the migration passes its rehearsal, and fails at its activation. This program rehearses no more,
  *              unless the version becomes active because the migration has passed on a peer
+ *
+ * The leader compares the hashes of the migrated states. Those are comparable only if they come from one index. So
+ * after a failure on any member, the others rehearse again with it.
  */
 
 import { invariant } from "../../base/invariant.js";
@@ -15,6 +18,8 @@ import type { Undo } from "../../machine/machine.js";
 import { ask, serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { PeerSubscriber } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { ProgramContext } from "../context.js";
 import { type Activation, MigrationError } from "../state/versions.js";
 import type { SchemaGuard } from "./schema-guard.js";
@@ -37,11 +42,21 @@ interface Request {
 
 type Verdict = "passed" | "failed" | "behind";
 
+/** The response of a member that has passed, and has hashed the migrated state. */
+interface Result {
+  /** Names the state before the migration, and the method of the hash. Only results with one basis are comparable. */
+  readonly basis: string;
+  readonly hash: string;
+}
+
 interface Passed {
   readonly name: "passed";
   readonly version: number;
   /** The value of `Interpreter.changedAt` at the migration's dry run. */
   readonly changedAt: number;
+  readonly result: Result | undefined;
+  /** Set if a peer will rehearse again, so that `result` will not be comparable with the peer's. */
+  readonly isOutdated?: true;
 }
 
 type State =
@@ -53,12 +68,14 @@ type State =
 export interface RehearsalsOptions {
   /** Compares this member with its peers once more, and resolves with whether it knows of no difference. */
   agrees(): Promise<boolean>;
+  /** Whether the members are known to be equal, and compare their states. Only then do their results count. */
+  comparesResults(): boolean;
   readonly schema: SchemaGuard;
   /** Called when the migration has failed, in its dry run or at its activation. */
   onFailure(message: string): void;
 }
 
-export class Rehearsals {
+export class Rehearsals implements PeerSubscriber {
   /** Why the migration has failed on this member; undefined once a rehearsal has passed. */
   failure: { readonly message: string; readonly summary: string } | undefined;
   readonly #context: ProgramContext;
@@ -79,7 +96,12 @@ export class Rehearsals {
   }
 
   open(): void {
-    serve<Request, Verdict>(this.#context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
+    serve<Request, Verdict | Result>(this.#context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
+  }
+
+  learn(_: NodeId, { cannotMigrate }: ProgramStatus): void {
+    const state = this.#state;
+    if (cannotMigrate && state.name === "passed" && state.result) this.#enter({ ...state, isOutdated: true });
   }
 
   get isBackingOff(): boolean {
@@ -135,19 +157,24 @@ export class Rehearsals {
   async attempt(request: Request, signal: AbortSignal): Promise<Verdict> {
     const { electionTimeout, heartbeat, id, peers, runtime } = this.#context;
     const end = runtime.now() + ATTEMPT_TIMEOUTS * electionTimeout;
-    const verdictOf = async (member: NodeId): Promise<Verdict> => {
+    const verdictOf = async (member: NodeId): Promise<Verdict | Result> => {
       while (!signal.aborted && runtime.now() < end) {
         const verdict = await (member === id
           ? this.#rehearse(request)
-          : ask<Verdict>(this.#context, member, RequestKind.REHEARSE, request));
-        if (verdict === "passed" || verdict === "failed") return verdict;
+          : ask<Verdict | Result>(this.#context, member, RequestKind.REHEARSE, request));
+        if (verdict !== undefined && verdict !== "behind") return verdict;
         await sleep(runtime, heartbeat / 4, signal);
       }
       return "behind";
     };
     const verdicts = await Promise.all([...peers(), id].map(verdictOf));
-    if (verdicts.every((verdict) => verdict === "passed")) return "passed";
-    return verdicts.includes("failed") ? "failed" : "behind";
+    const results = verdicts.filter((verdict) => typeof verdict === "object");
+    if (results.some((one) => results.some(({ basis, hash }) => basis === one.basis && hash !== one.hash))) {
+      const cause = new Error("it gives the members different states, so it reads something that is each member's own");
+      return this.#fail(new MigrationError(this.#context.machine.name, request.version, cause));
+    }
+    if (verdicts.includes("failed")) return "failed";
+    return verdicts.includes("behind") ? "behind" : "passed";
   }
 
   reportFailure(message: string, { summary }: MigrationError): void {
@@ -171,16 +198,23 @@ export class Rehearsals {
     this.#enter({ name: "failed", until });
   }
 
-  async #rehearse({ index, version }: Request): Promise<Verdict> {
+  async #rehearse({ index, version }: Request): Promise<Verdict | Result> {
     const { node, queue } = this.#context;
-    let verdict: Verdict = "behind";
-    if (node.status.applied < index) return verdict;
+    if (node.status.applied < index) return "behind";
     if (!(await this.options.agrees())) return "failed";
-    if (this.hasPassed(version)) return "passed";
+    let verdict: Verdict | Result | undefined = this.#earlierPass(version);
+    if (verdict !== undefined) return verdict;
     await queue.exclusively(async () => {
       if (!(queue.isStreaming && this.#endsStreams)) verdict = await this.#migrate(version);
     });
-    return verdict;
+    return verdict ?? "behind";
+  }
+
+  /** The response from an earlier rehearsal, if that still counts. */
+  #earlierPass(version: number): "passed" | Result | undefined {
+    const state = this.#state;
+    if (state.name !== "passed" || state.version !== version || state.isOutdated) return undefined;
+    return state.result ?? "passed";
   }
 
   /** Whether the store is restored after a rehearsal, which would end a stream. */
@@ -189,25 +223,31 @@ export class Rehearsals {
     return durability !== undefined && durability.isolation === undefined;
   }
 
-  async #migrate(version: number): Promise<Verdict> {
-    const { id, interpreter, runtime } = this.#context;
-    const { changedAt, versions } = interpreter;
+  async #migrate(version: number): Promise<Verdict | Result> {
+    const { interpreter, machine, runtime } = this.#context;
+    const { changedAt, index, versions } = interpreter;
     // A late request for a version that is active by now must not replace the result for the next one.
-    if (this.hasPassed(version) || version === versions.version) return "passed";
+    const earlier = version === versions.version ? "passed" : this.#earlierPass(version);
+    if (earlier !== undefined) return earlier;
     if (this.isBackingOff) return "failed";
     if (this.#interruptsStream && this.#state.name === "failed") this.#patience *= 2;
     const begun = runtime.now();
-    const result = await this.options.schema.rehearse(version).catch(problemOf);
+    const rehearsed = await this.options.schema.rehearse(version, this.options.comparesResults()).catch(problemOf);
     this.#cost = runtime.now() - begun;
-    if (!(result instanceof MigrationError)) {
-      this.#enter({ name: "passed", version, changedAt });
-      this.#savepoint = { position: this.#position, undo: result };
-      this.failure = undefined;
-      return "passed";
-    }
-    this.#backOff();
-    const message = `on member ${id}, ${result.message}. The cluster stays at version ${versions.version}: correct the migration or the data, or go back to the earlier program`;
-    this.reportFailure(message, result);
+    if (rehearsed instanceof MigrationError) return this.#fail(rehearsed);
+    const { hash, undo } = rehearsed;
+    const result = hash === undefined ? undefined : { basis: `${index} ${machine.digest?.method}`, hash };
+    this.#enter({ name: "passed", version, changedAt, result });
+    this.#savepoint = { position: this.#position, undo };
+    this.failure = undefined;
+    return result ?? "passed";
+  }
+
+  #fail(error: MigrationError): "failed" {
+    const { id, interpreter } = this.#context;
+    if (!this.#hasGivenUp) this.#backOff();
+    const message = `on member ${id}, ${error.message}. The cluster stays at version ${interpreter.versions.version}: correct the migration or the data, or go back to the earlier program`;
+    this.reportFailure(message, error);
     return "failed";
   }
 

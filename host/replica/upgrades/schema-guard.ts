@@ -2,6 +2,8 @@
  * Compares a strict member's SQLite database with the schema that its code expects. If a table or column is missing after a rehearsed
  * migration, the rehearsal fails. If it is missing while the version runs, the member is not ready. Tables in `strict.except` only cause a notice.
  *
+ * For a state in memory, the fields of `initial` stand in for a schema (state-checks.ts).
+ *
  * A gap says nothing against the member's rows. So the member goes on applying the log, and is ready again when the gap has closed.
  */
 
@@ -18,12 +20,19 @@ import type { ProgramContext } from "../context.js";
 import type { ReplicaParts } from "../parts.js";
 import { DEVELOPMENT_HINT, MigrationError } from "../state/versions.js";
 import { ExpectedSchemas, type SchemaGap } from "./expected-schemas.js";
+import type { StateChecks } from "./state-checks.js";
 
 /** The result of a look at the database, with the version of the code and `Interpreter.resumedAt` at that time. */
 interface Finding {
   readonly version: number;
   readonly resumedAt: number;
   readonly gap: SchemaGap | undefined;
+}
+
+export interface Rehearsed {
+  readonly undo: Undo | undefined;
+  /** The hash of the migrated state. */
+  readonly hash: string | undefined;
 }
 
 /**
@@ -41,6 +50,7 @@ export class SchemaGuard {
 
   constructor(
     private readonly context: ProgramContext,
+    private readonly stateChecks: StateChecks,
     private readonly expected = new ExpectedSchemas(context.machine),
   ) {}
 
@@ -78,9 +88,10 @@ export class SchemaGuard {
     return checkMigrations(machine.migrations, applied ?? interpreter.versions.machine.migrations);
   }
 
-  /** Names what `strict` would miss in the database if this member's own code ran on it, or why that is unknown. */
+  /** Names what the state would lack if this member's own code ran on it, or why that is unknown. */
   async findOwnGap(): Promise<string | undefined> {
     const { machine, queue, store } = this.context;
+    if (store.durability === undefined) return this.stateChecks.findNewFields(store.state);
     if (!this.expected.has(machine.version)) return this.expected.failures[0];
     let real: Columns | undefined;
     await queue.exclusively(async () => {
@@ -92,15 +103,24 @@ export class SchemaGuard {
 
   /**
    * Like `Versions.rehearse`, and also checks the schema that results.
+   * @param isHashed whether to hash the migrated state, if there is a migration
    * @throws {MigrationError}
    */
-  async rehearse(version: number): Promise<Undo | undefined> {
-    const { interpreter, machine, store } = this.context;
-    if (!this.expected.has(version)) return interpreter.versions.rehearse(version);
+  async rehearse(version: number, isHashed: boolean): Promise<Rehearsed> {
+    const { interpreter, machine, queue, store } = this.context;
+    let { state } = store;
     let real: Columns | undefined;
-    const undo = await interpreter.versions.rehearse(version, (db) => {
-      real = columnsOf(db as SqliteDatabase);
-    });
+    let hash: string | undefined;
+    const inspect = async (migrated: unknown) => {
+      state = migrated;
+      if (this.expected.has(version)) real = columnsOf(migrated as SqliteDatabase);
+      if (isHashed) hash = await queue.hashRehearsed(migrated, machine.digest);
+    };
+    // Another store may allow no `await` in its transaction.
+    const undo = await interpreter.versions.rehearse(version, store.rehearsedState && inspect);
+    const newFields = version === machine.version ? this.stateChecks.findNewFields(state) : undefined;
+    if (newFields !== undefined) throw new MigrationError(machine.name, version, new Error(newFields));
+    if (!this.expected.has(version)) return { undo, hash };
     // A version without `migrate` gets the database as it is.
     real ??= await readColumns(store);
     const gap = real && this.expected.checkMigrated(version, real);
@@ -109,7 +129,7 @@ export class SchemaGuard {
       this.#report(
         `${gap.message}. Tables in strict.except do not prevent the activation: complete the schema with a further version`,
       );
-    return undo;
+    return { undo, hash };
   }
 
   /** The version of the running code; 0 for another bundle than this member's own, which was checked earlier. */

@@ -231,13 +231,14 @@ export class Upgrades implements LeaderDuties {
     const { monitor } = this.#options;
     await this.#withdraw(signal);
     await this.#options.bundles?.check();
-    if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);
     // A member may have gone back since its last status.
-    if (this.#canRaise() || this.#canActivate()) await monitor.round();
+    if (this.#canRaise()) await monitor.round();
     if (this.#canRaise()) {
       await this.#raise(this.#commonClusterVersion(), signal);
       await this.#options.bundles?.check();
     }
+    if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);
+    if (this.#canActivate()) await monitor.round();
     if (this.#canActivate() && !this.#comparison.isDue) await this.#upgrade(signal);
   }
 

@@ -18,6 +18,7 @@ export function findException(world: LedgerContext, majority: readonly LedgerHos
   for (const { up } of majority) {
     if (up === undefined) continue;
     const context = up.operations["context"];
+    if (up.node.isCorrupt) return "a member is known to differ";
     const { failedActivations = {}, resync } = context.record.facts;
     const isOpen = ([index, result]: [string, string]) =>
       result !== "cancelled" && Number(index) > context.interpreter.completedIndex;

@@ -30,6 +30,7 @@ import {
   type LedgerCode,
   type LedgerFile,
   type LedgerProgram,
+  type MigrationRun,
   plainLedger,
 } from "./machine.js";
 import type { Limit, Oracle, View } from "./oracle.js";
@@ -37,6 +38,7 @@ import { mayLoseWrites } from "./settings.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
 import { type StepListener, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
+import { watchVerdicts } from "./verdicts.js";
 
 const MICROSECONDS = 1000;
 /** The time that a process takes to start. */
@@ -245,12 +247,12 @@ export class LedgerHost extends ReplicaHost {
 
   #machineOf(code: LedgerCode, isAlive: () => boolean): Machine {
     const { driver, operator, settings, traits } = this.world;
-    let rehearsals = 0;
-    const onMigrated = ({ items }: Ledger, isOnCopy = false) => {
-      const isActivation = this.replica?.operations["context"].interpreter.versions.version === code.version;
+    const onMigrated = (ledger: Ledger, isOnCopy = false) => {
+      const { index = 0, versions } = this.replica?.operations["context"].interpreter ?? {};
+      const isActivation = versions?.version === code.version;
       if (isActivation && isOnCopy) this.world.probe("migrations on a copy");
-      if (!isActivation) rehearsals++;
-      return isAlive() ? this.#migrate(code, { member: this.id, items, isActivation, rehearsals }) : undefined;
+      const { items } = ledger;
+      return isAlive() ? this.#migrate(code, ledger, { member: this.id, items, isActivation, index }) : undefined;
     };
     const isEdited = (index: number) => index === this.#editedIndex;
     const program = { ...code, ...traits, drifts: this.drifts, isEdited, onMigrated };
@@ -264,9 +266,10 @@ export class LedgerHost extends ReplicaHost {
     return settings.faults.has("skip") ? operator.fatalCommands.infect(faulty, this, isAlive) : faulty;
   }
 
-  #migrate({ migration }: LedgerCode, run: Parameters<NonNullable<LedgerCode["migration"]>>[0]) {
+  #migrate({ migration }: LedgerCode, ledger: Ledger, run: MigrationRun) {
     const { world } = this;
-    const { fails = false, ms = 0 } = migration?.(run) ?? {};
+    const { drift = 0, fails = false, ms = 0 } = migration?.(run) ?? {};
+    ledger.drift += drift;
     const end = () => {
       if (fails) throw new Error("the migration fails");
     };
@@ -330,7 +333,7 @@ export class LedgerHost extends ReplicaHost {
         const isOfLeader = () => incarnation.alive && this.replica?.leader !== 0;
         const machine = options.machine as QueuedMachine;
         before(machine, "restoring", () => isOfLeader() && this.noticed({ kind: LEADERS_SNAPSHOT, message: "" }));
-        return options;
+        return watchVerdicts(world, this, options);
       },
     };
   }

@@ -47,6 +47,8 @@ export interface Member {
    *   resync              divergence/resync             the latest order, and who has yet to follow   resyncs
    *   backedUpFor         divergence/resync             the order whose backup has been tried         resyncs
    *   differingPeers      divergence/edit-detector      the peers that differ, until a resync         resyncs
+   *   isProven            divergence/verdicts           all members have once had one state           resyncs
+   *   initialFields       upgrades/state-checks       the fields that the last code has expected    activations
    *   wrongUpTo           resync; previous-guard        outcomes up to here do not count              resyncs
    *   hasWrongState       divergence/previous-guard     the state came from a wrong `previous`        copies
    *   program             divergence/previous-guard     since when this version of the program runs   replay

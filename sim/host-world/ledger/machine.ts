@@ -51,15 +51,17 @@ export interface MigrationRun {
   readonly items: readonly number[];
   /** Whether the migration runs at its activation; false for a dry run. */
   readonly isActivation: boolean;
-  /** The number of rehearsals that this process has begun. */
-  readonly rehearsals: number;
+  /** The index of the last entry that the member has begun to apply. */
+  readonly index: number;
 }
 
 /** One release of the ledger's program. */
 export interface LedgerCode {
   readonly version: number;
-  /** Decides how many ms a run of the migration takes, and whether it throws after it has changed the state. */
-  readonly migration?: ((run: MigrationRun) => { readonly ms: number; readonly fails: boolean }) | undefined;
+  /** Decides how many ms a run of the migration takes, what it adds to `Ledger.drift`, and whether it then throws. */
+  readonly migration?: ((run: MigrationRun) => { ms: number; fails: boolean; drift?: number }) | undefined;
+  /** Whether `initial` of a ledger in memory has a field that no migration sets. */
+  readonly forgetsField?: boolean;
   readonly lacksPrevious?: boolean;
   /** Set if the release's `previous` is not the code that was deployed. */
   readonly previousDrift?: Drift | undefined;
@@ -156,7 +158,13 @@ export function withParity(items: readonly number[], parity: number | undefined)
  */
 export function baseOf(program: LedgerProgram, define: (program: LedgerProgram) => Machine) {
   const { drifts, hasCallers, lacksPrevious, previousDrift, stride, version } = program;
-  const earlier = { ...program, version: version - stride, onMigrated: undefined, previousDrift: undefined };
+  const earlier = {
+    ...program,
+    version: version - stride,
+    onMigrated: undefined,
+    previousDrift: undefined,
+    forgetsField: false,
+  };
   const tags = {
     append: (item: number) => [`${item % 2}`],
     items: (parity?: number) => (parity === undefined ? ["0", "1"] : [`${parity}`]),
@@ -188,7 +196,7 @@ function definitionOf(program: LedgerProgram, define: (program: LedgerProgram) =
 }
 
 export function plainLedger(program: LedgerProgram): Machine {
-  const initial = () => emptyLedger(program.version);
+  const initial = () => ({ ...emptyLedger(program.version), ...(program.forgetsField && { fees: 0 }) });
   return defineMachine({ ...definitionOf(program, plainLedger), initial }) as Machine;
 }
 

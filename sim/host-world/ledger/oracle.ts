@@ -158,7 +158,7 @@ export class Oracle {
     const isThere = ({ up, view }: OracleMember) =>
       up?.operations.appliedIndex === index && view && view.index <= index;
     if (!members.every(isThere)) return undefined;
-    return new Set(members.map(({ view }) => view && `${summaryOf(view)} ${view.drift}`)).size === 1;
+    return new Set(members.map(({ view }) => view && stateOf(view))).size === 1;
   }
 
   noticed(member: number, kind: string, message: string, mayLoseWrites: boolean): void {
@@ -307,6 +307,11 @@ export class Oracle {
     }
     versions.set(own, version);
   }
+}
+
+/** A text that is equal on members that do not differ. */
+export function stateOf(view: View): string {
+  return `${summaryOf(view)} ${view.drift}`;
 }
 
 /** A text for everything in a state but its drift, and its shape, which a canary changes early. */

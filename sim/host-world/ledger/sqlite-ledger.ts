@@ -67,9 +67,12 @@ export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Mach
   const migrate: Machine["migrate"] = (db, ...rest) => {
     const migrated = machine.migrate?.(db, ...rest);
     const ledger = readLedger(db);
+    const { drift } = ledger;
     // On a copy, each transaction calls this function, and runs only some of the scripts.
     if (ledger.shape === program.version)
       void program.onMigrated?.(ledger, Boolean((db as Database).prepare(IS_COPY).get()));
+    if (ledger.drift !== drift)
+      (db as Database).exec(`UPDATE ledger SET rest = json_set(rest, '$.drift', ${ledger.drift})`);
     return migrated;
   };
   return { ...machine, migrate };

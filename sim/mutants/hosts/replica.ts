@@ -129,8 +129,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-activates-a-failed-migration",
     rule: "A version is activated only if its migration has passed on all members.",
     file: "host/replica/upgrades/rehearsals.ts",
-    text: 'verdicts.every((verdict) => verdict === "passed")',
-    instead: "true",
+    text: 'if (verdicts.includes("failed")) return "failed";',
+    instead: "",
     ...FOUND_BY_REPLICAS,
   },
   {
@@ -169,8 +169,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-activates-while-members-differ",
     rule: "No version is activated while members are known to differ.",
     file: "host/replica/guards.ts",
-    text: "edits.hasDifference || this.#context.node.health.corruption !== undefined || isReplacing",
-    instead: "edits.hasDifference && this.#context.node.health.corruption !== undefined",
+    text: "length > 0 || this.verdicts.hasDifference || isReplacing",
+    instead: "length > 0 && this.verdicts.hasDifference",
     tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {

@@ -135,14 +135,6 @@ describe("a state", () => {
     ]).not.toContain(false);
   });
 
-  it("is compared without the order of its objects' keys", () => {
-    const entries = Array.from({ length: 700 }, (_, at) => [`k${at}`, { a: [at], b: at }] as const);
-    const reversed = entries.toReversed().map(([key, { a, b }]) => [key, { b, a }] as const);
-    const bytesOf = (state: object) => Buffer.concat([...encodeState(state, new Set(), true)]).toString("hex");
-    expect(bytesOf(Object.fromEntries(reversed))).toBe(bytesOf(Object.fromEntries(entries)));
-    expect(bytesOf({ a: 1, b: 2 })).not.toBe(bytesOf({ b: 1, a: 2 }));
-  });
-
   it("may be wide and deep", async () => {
     const entries = Array.from({ length: 3000 }, (_, at) => [`k${at}`, { at }] as const);
     const wide = {

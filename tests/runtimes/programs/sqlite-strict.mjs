@@ -115,7 +115,7 @@ test("a wrong strict is refused", () => {
   );
 });
 
-test("a rolling restart switches strict on, in place of no digest and of the machine's own", async () => {
+test("a rolling restart switches strict on, and the machine's own digest on and off", async () => {
   const start = await startCluster(define(NARROW));
   for (const more of [{ strict: true }, { strict: true, digest: () => "same" }, { strict: true }]) {
     for (const id of [1, 2, 3]) {
@@ -128,12 +128,14 @@ test("a rolling restart switches strict on, in place of no digest and of the mac
 });
 
 test("a machine's own digest takes precedence", async () => {
-  await startCluster(define(`${NARROW}; INSERT INTO lots VALUES (random())`, { strict: true, digest: () => "same" }));
+  await startCluster(
+    define(`${NARROW}; INSERT INTO lots SELECT file FROM pragma_database_list`, { digest: () => "same" }),
+  );
   await compareAll();
   assert.doesNotMatch(told(), /corrupt/);
 });
 
-test("Kysely's table of migrations differs, until it is listed in except", { skip: !driver.SqliteError }, async () => {
+test("Kysely's table of migrations differs, and raises no alarm", { skip: !driver.SqliteError }, async () => {
   const steps = [
     ["1", { up: ({ schema }) => schema.createTable("lots").addColumn("title", "text").execute() }],
     ["2", { up: ({ schema }) => schema.alterTable("lots").addColumn("reserve", "integer").execute() }],
@@ -163,14 +165,14 @@ test("Kysely's table of migrations differs, until it is listed in except", { ski
   let calls = 0;
   const load = setInterval(() => add([...running.values()][++calls % 3], `lot ${calls}`).catch(() => {}), 10).unref();
   await compareAll();
-  await until(() => /corrupt: .*strict\.except/.test(told()));
   for (const version of [1, 2]) {
-    for (const id of [1, 2, 3]) await start(versionOf(version, { except: ["kysely_migration"] }), id);
+    for (const id of [1, 2, 3]) await start(versionOf(version, version > 1), id);
     await until(() => [...running.values()].every((replica) => replica.version === version));
     await compareAll();
     await until(() => [...running.values()].every(({ isReady, node }) => isReady && !node.health.corruption));
   }
   clearInterval(load);
+  assert.doesNotMatch(told(), /corrupt/);
   const expected = [...acknowledged];
   for (const titles of await Promise.all([...running.values()].map(({ queries }) => queries.titles())))
     assert.ok(expected.length > 0 && expected.every((title) => titles.includes(title)));
@@ -182,7 +184,7 @@ test("an incomplete migration fails under strict, except in the tables that it e
   for (const [more, version, expected] of [
     [{ strict: true, migrate }, 1, /migration-failed: .*leaves out the column lots.reserve, which/],
     [{ strict: true }, 1, /migration-failed: .*leaves out the column lots.reserve, the table bids/],
-    [{ migrate }, 2, /^digest-missing.*\nactivated/],
+    [{ migrate }, 2, /^activated/],
     [{ strict: { except: ["lots"] }, migrate }, 2, /^schema-differs: .*leaves out/],
   ]) {
     const data = mkdtempSync("data-");

@@ -25,7 +25,7 @@ export const machine = defineDurableMachine({
   name: "app", // Data directories and backups are tied to this name.
   ...sqliteStore((file) => new Sqlite(file)),
   atomic: true, // A command that throws changes nothing.
-  strict: true, // The members compare their schemas and rows.
+  strict: true, // Refuse a release whose migration is missing.
   migrations,
   inputs: {
     book: v.object({ name: Name, seats: v.pipe(Positive, v.maxValue(8)) }),

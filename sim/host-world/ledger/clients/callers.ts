@@ -181,6 +181,7 @@ export class Callers {
     const delay = this.world.milliseconds - Math.max(deadline, host.resumesAt);
     if (ending !== "late" && delay > LATENESS_MS)
       this.world.violate("progress", `member ${id} ends a command with ${ending}, ${delay} ms after its time limit`);
+    if (ending === "ok") this.#expectSound(host, "acknowledges a command");
     if (ending === "ok") oracle.acknowledged(call, id, item, value);
     const isDefinite = error instanceof RaftError ? error.definite : ending === "CommandSkippedError";
     if (isDefinite && options.key === undefined) oracle.denied(call, item);
@@ -189,13 +190,17 @@ export class Callers {
     return end;
   }
 
+  #expectSound({ id, up }: LedgerHost, deed: string): void {
+    if (up?.node.isCorrupt === true) this.world.violate("verdicts", `member ${id} is known to differ, and ${deed}`);
+  }
+
   /** Whether a replica may give a command up: only if it stops, is removed or wrong, or a copy lacks the result. */
-  #mayGiveUp({ isRemoved, operations }: RunningReplica, { message }: Error): boolean {
+  #mayGiveUp({ isRemoved, node, operations }: RunningReplica, { message }: Error): boolean {
     const { hosts, settings } = this.world;
     // A call of a withdrawn command leaves no result.
     const isWithdrawn = message.includes('"added"') && hosts.some(({ told }) => told.includes("commands-withdrawn"));
     if (message.includes("lacks its result")) return settings.replicas.isDurable || this.#hasEvicted || isWithdrawn;
-    return operations.hasStopped || isRemoved || operations.standing.name === "wrong";
+    return operations.hasStopped || isRemoved || node.isCorrupt || operations.standing.name === "wrong";
   }
 
   async #query(
@@ -207,6 +212,7 @@ export class Callers {
     const { id, oracle } = host;
     const call = oracle.begin(local);
     const { ending, value } = await this.#call(host, "a query", ask);
+    if (value !== undefined) this.#expectSound(host, "answers a query");
     if (value !== undefined) oracle.read(call, id, value as number[], parity);
     return ending;
   }

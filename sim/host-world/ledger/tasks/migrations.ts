@@ -5,6 +5,8 @@
  *   broken    it fails in every rehearsal
  *   data      it fails on an item that arrives while one member's rehearsal is slow, and so at the activation
  *   service   it fails once at the activation: on all members, on the leader, or on some
+ *   own       each member's rehearsal gives another state
+ *   forgotten in memory, it does not set a new field
  */
 
 import type { LedgerCode } from "../machine.js";
@@ -20,15 +22,22 @@ export async function migrate(task: Task): Promise<void> {
   const { code, settings } = world;
   const version = code.version + world.traits.stride;
   const next = { ...code, version, lacksPrevious: code.style !== undefined, migration: undefined };
-  const kind = random.pick(["broken", "data", "data", "service", "service", "service"] as const);
+  const kinds = ["broken", "data", "data", "service", "service", "service"] as const;
+  const kind = random.pick([
+    ...kinds,
+    world.canWait ? "broken" : "own",
+    settings.replicas.isDurable ? "data" : "forgotten",
+  ]);
   const victims = random.pick(["all", "all", "the leader", "some"] as const);
   const slowMs = SLOW_TIMEOUTS * settings.capacity.electionTimeout;
   const [isSlow, activationMs] = [kind === "data" || random.oneIn(2), random.pick([0, 50, slowMs])];
   const [slowpoke, parity, poison] = [random.below(world.members.length), random.below(2), world.nextItem()];
   /** The members on which the activation has run before. */
   const tried = new Set<number>();
+  /** By member, the index at which its latest rehearsal has run, once it would compare the result. */
+  const rehearsedAt = new Map<number, number>();
   let isPoisoned = kind !== "data";
-  const migration: LedgerCode["migration"] = ({ isActivation, items, member }) => {
+  const migration: LedgerCode["migration"] = ({ index, isActivation, items, member }) => {
     const isBad = kind === "broken" || items.includes(poison);
     const isLeader = member === world.leaderId();
     if (!isActivation) {
@@ -37,16 +46,19 @@ export async function migrate(task: Task): Promise<void> {
       const leader = world.members.find(({ id }) => id === world.leaderId());
       if (isSlowpoke && !isPoisoned && leader !== undefined) world.spawn(callers.appendPlainly(leader, poison));
       isPoisoned ||= isSlowpoke;
-      return { ms: isSlowpoke ? slowMs : 0, fails: isBad };
+      if (world.hosts[member - 1]?.up?.operations.parts.record.facts.isProven) rehearsedAt.set(member, index);
+      return { ms: isSlowpoke ? slowMs : 0, fails: isBad, drift: kind === "own" ? member : 0 };
     }
-    if (kind === "broken")
+    const indexes = world.members.flatMap(({ id }) => rehearsedAt.get(id) ?? []);
+    const hasDiffered = kind === "own" && tried.size === 0 && new Set(indexes).size < indexes.length;
+    if (kind === "broken" || kind === "forgotten" || hasDiffered)
       world.violate("migrations", `member ${member} runs a migration that has failed its rehearsal`);
     const isVictim = victims === "all" || (victims === "some" ? member % 2 === parity : isLeader);
     const isUnavailable = kind === "service" && isVictim && !tried.has(member);
     tried.add(member);
     return { ms: isLeader ? activationMs : activationMs / 10, fails: isBad || isUnavailable };
   };
-  const faulty = { ...next, migration, defect: world.queue.now };
+  const faulty = { ...next, migration, defect: world.queue.now, forgetsField: kind === "forgotten" };
   const isActive = () => world.members.some(({ up }) => up?.isReady && up.version === next.version);
   const marks = world.hosts.map(({ told }) => told.length);
   const isTold = (text: string) =>
@@ -65,9 +77,15 @@ export async function migrate(task: Task): Promise<void> {
 
 /** A sound migration that takes another time on each member. A slow member must not make the others repeat theirs. */
 function slowly({ world }: Task, ms: number): LedgerCode["migration"] {
-  return ({ member, rehearsals }) => {
-    if (rehearsals > 1 && world.settings.replicas.isAimed !== true)
-      world.violate("migrations", `member ${member} repeats a rehearsal that it has passed`);
+  /** The processes that have passed while no member had the faulty release, whose failure voids a result. */
+  const passed = new WeakSet<object>();
+  return ({ isActivation, member }) => {
+    const { running, up } = world.hosts[member - 1] ?? {};
+    if (up !== undefined && !isActivation) {
+      if (passed.has(up) && world.settings.replicas.isAimed !== true)
+        world.violate("migrations", `member ${member} repeats a rehearsal that it has passed`);
+      if (world.members.every((host) => host.running === running)) passed.add(up);
+    }
     return { ms: (ms * (1 + (member % 3))) / 3, fails: false };
   };
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { checkRollout } from "../../../../host/cli/admin/rollout.js";
 import { bundleOf, CODE, exportBundle } from "../../../../host/machine/bundle/format.js";
+import { NO_RESYNC } from "../../../../host/member/directory/record.js";
 import type { ProgramView } from "../../../../host/replica/operations/remote-admin.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { complaintOf, NOBODY, responseOf, writtenBy } from "../complaint.js";
@@ -14,7 +15,17 @@ const BUNDLE = bundleOf(new Map([[CODE, Buffer.from("")]]));
 const NEW = BUNDLE.digest;
 
 function member(bundle: string | undefined, activeBundle: string, more: Partial<ProgramView> = {}): ProgramView {
-  return { version: 1, activeVersion: 1, previous: "none", standing: "sound", bundle, activeBundle, ...more };
+  const health = { standing: "sound", seesDifference: false, skipped: [], resync: NO_RESYNC } as const;
+  return {
+    version: 1,
+    activeVersion: 1,
+    previous: "none",
+    platform: undefined,
+    bundle,
+    activeBundle,
+    ...health,
+    ...more,
+  };
 }
 
 const DONE = member(NEW, NEW);
@@ -129,8 +140,18 @@ test("status says what a standing is if no reason follows", async () => {
 test("status explains a difference before the standings, speaks of nodes, and has no empty column", async () => {
   const differing = { ...DONE, seesDifference: true };
   const shown = await responseOf(["status", ...(await play([differing, { ...differing, fault: "member 2 lags" }]))]);
-  expect(shown).toMatch(/the nodes differ.*\n.*cannot tell which.*\nstandings: .*\nnode 2 lags\n/);
+  expect(shown).toMatch(/the nodes differ.*\n.*found to be wrong.*\nstandings: .*\nnode 2 lags\n/);
   expect(shown).not.toMatch(/http|member/);
+});
+
+test("status and rollout fail if no majority agrees, but not for one wrong member of three", async () => {
+  const wrong = member(NEW, NEW, { standing: "wrong" });
+  const [split, outvoted] = [await play([DONE, wrong, wrong]), await play([DONE, DONE, wrong])];
+  const message = 'only 1 of 3 may serve: run "metalraft resync';
+  expect((await writtenBy(["status", ...split], 1)).stdout).toContain(message);
+  expect(await complaintOf([...rollout(), ...split])).toContain(message);
+  for (const command of [["status"], rollout()])
+    expect(await responseOf([...command, ...outvoted])).not.toContain("majority");
 });
 
 test("status mentions a snapshot in progress", async () => {

@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { CorruptError } from "../../../../host/index.js";
 import { RoundOrder } from "../../../../host/node/repair/round-order.js";
-import { compareDigests } from "../../../../host/node/repair/state-comparison.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
 import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
 
@@ -133,17 +132,4 @@ test("members compare their states under a leader that does not, as a board does
   cluster.member(odd).machine.applied[2] = right;
   await cluster.sleep(70_000);
   expect([cluster.leaderNow, ...others.map(outliersOf)]).toEqual([mute, "", "", ""]);
-});
-
-test("a round checks only the members that took part", () => {
-  const none = { index: 0, outliers: [], disputed: [] };
-  const round = (before: Parameters<typeof compareDigests>[0], digests: string, members = [1, 2, 3]) => {
-    const responses = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));
-    return compareDigests(before, 9, new Map(responses), members);
-  };
-  const odd = round(none, "aab");
-  expect(odd).toEqual({ index: 9, outliers: [3], disputed: [] });
-  expect(round(none, "ab-")).toEqual({ index: 9, outliers: [], disputed: [1, 2] });
-  expect([round(odd, "aa-"), round(odd, "a-b"), round(odd, "--b")]).toEqual([odd, odd, odd]);
-  expect([round(odd, "a-a").outliers, round(odd, "aa-", [1, 2]).outliers]).toEqual([[], []]);
 });

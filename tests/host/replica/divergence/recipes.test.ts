@@ -2,18 +2,10 @@
 
 import { readdirSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
-import {
-  defineDurableMachine,
-  defineMachine,
-  type Machine,
-  MemorySnapshotStore,
-  MemoryStorage,
-  sqliteStore,
-} from "../../../../host/index.js";
+import { defineDurableMachine, defineMachine, type Machine, sqliteStore } from "../../../../host/index.js";
 import { decodeData, encodeData } from "../../../../host/machine/codec.js";
 import { ISOLATION } from "../../../../host/machine/durable-store.js";
 import type { ReplicaParts } from "../../../../host/replica/parts.js";
-import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { RequestKind } from "../../../../host/transport/requests/peer-requests.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
@@ -55,12 +47,7 @@ class Cluster extends Bundled {
 
   constructor(size: number) {
     super(size);
-    for (const id of this.ids) {
-      const setOutlier = async (isOutlier: boolean): Promise<unknown> => Object.assign(repair, { isOutlier });
-      const repair = { isOutlier: false, setOutlier, committed() {}, paceScrubbing() {} };
-      const storage = Object.assign(new MemoryStorage(), { repair });
-      this.disks.set(id, { storage, snapshots: new MemorySnapshotStore(), record: undefined });
-    }
+    this.keepOutliers();
   }
 
   override open<State, C, Q>(machine: Machine<State, C, Q>, id: number, more: Partial<ReplicaParts> = {}) {
@@ -76,10 +63,6 @@ class Cluster extends Bundled {
 
   shop(bundle: string, more: object = {}): Machine {
     return { ...shop(this.files, undefined, { isFatal: () => false, ...more }), bundle } as Machine;
-  }
-
-  operationsOf(id: number) {
-    return (this.member(id) as unknown as RunningReplica).operations;
   }
 
   /** Starts each member with its own setting, and runs a command that makes them differ. */
@@ -119,15 +102,15 @@ describe("a member that differs", () => {
     expect(await cluster.queryAll("lines")).toEqual(["old", "old", "old"]);
   });
 
-  it.each(["wrong", "other"])("copies nobody after a restart of all, beside a wrong and a %s one", async (third) => {
+  it.each(["wrong", "other"])("copies nobody after a restart of all, beside a wrong and a %s one", async (second) => {
     const cluster = new Cluster(3);
-    await cluster.diverge(["right", "wrong", third], "note");
-    await cluster.stop(1);
-    await cluster.command(2, "tell");
+    await cluster.diverge(["wrong", second, "right"], "note");
+    await cluster.stop(3);
+    await cluster.command(1, "tell");
     await cluster.stopAll();
-    for (const id of [2, 3, 1]) await cluster.start(notes("right"), id);
+    for (const id of cluster.ids) await cluster.start(notes("right"), id);
     await cluster.sleep(2000);
-    await cluster.resync(1);
+    await cluster.resync(3);
     expect(await cluster.queryAll("lines")).toEqual(Array(3).fill("right,right"));
     for (const { record } of cluster.disks.values()) expect(record).toContain('"differingPeers":[]');
   });

@@ -78,7 +78,7 @@ describe("a notice of a difference", () => {
     for (const id of [1, 2]) await cluster.stop(id).then(() => cluster.run(id, 24));
     await cluster.sleep(1000);
     cluster.releases.set(3, 0);
-    await cluster.command(3, "stamp", true);
+    await cluster.command(1, "stamp", true);
     await cluster.until(() => cluster.told.includes("the platforms differed until a restart (Node 24 on members 1, 3"));
   });
 

@@ -1,6 +1,6 @@
 /** A virtual cluster whose members keep their outcomes, and are restarted with other programs. */
 
-import type { Machine } from "../../../../host/index.js";
+import { type Machine, MemorySnapshotStore, MemoryStorage } from "../../../../host/index.js";
 import { type Facts, ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { OutcomeFile } from "../../../../host/replica/state/outcome-file.js";
@@ -27,6 +27,20 @@ export class Deployment extends VirtualCluster {
     };
     const fileSystem: Partial<FileSystem> = { list: () => [OUTCOMES_FILE], open: () => file as WalFile };
     return super.open(machine, id, { outcomes: new OutcomeFile("", fileSystem as FileSystem), ...more });
+  }
+
+  /** Gives the members disks that note across restarts that they are outliers. */
+  keepOutliers(): void {
+    for (const id of this.ids) {
+      const setOutlier = async (isOutlier: boolean): Promise<unknown> => Object.assign(repair, { isOutlier });
+      const repair = { isOutlier: false, setOutlier, committed() {}, paceScrubbing() {} };
+      const storage = Object.assign(new MemoryStorage(), { repair });
+      this.disks.set(id, { storage, snapshots: new MemorySnapshotStore(), record: undefined });
+    }
+  }
+
+  operationsOf(id: number) {
+    return (this.member(id) as unknown as RunningReplica).operations;
   }
 
   /** Ends members without the snapshot of a clean stop. */

@@ -1,6 +1,7 @@
 /** Members compare the digest of the active version, whichever program they run. */
 
 import { expect, it } from "vitest";
+import { MemoryNetwork, startReplica } from "../../../../host/index.js";
 import { durableJournal, type Ledger, ledgers } from "../machines.js";
 import { Deployment } from "./deployment.js";
 
@@ -24,4 +25,10 @@ it.each([
   await cluster.sleep(40_000);
   expect(cluster.versions).toEqual([2, 2, 2]);
   expect(cluster.told).toContain("the state of node 3 differs");
+});
+
+it("a new cluster needs a digest for a store of its own, unless it says that it never compares", async () => {
+  const options = { id: 1, members: { 1: "one", 2: "two" }, network: new MemoryNetwork(), onNotice() {} };
+  await expect(startReplica(durableJournal(ledgers()), options)).rejects.toThrow("has no digest");
+  await (await startReplica(durableJournal(ledgers()), { ...options, compare: "never" })).stop();
 });

@@ -1,0 +1,52 @@
+/** The rule "verdicts": after a comparison, no two of its members serve different states. */
+
+import type { RaftNodeOptions } from "../../../host/node/raft-node.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
+import type { World } from "../kernel/world.js";
+import { stateOf, type View } from "./oracle.js";
+
+interface Host {
+  readonly id: number;
+  readonly up: RunningReplica | undefined;
+  readonly view: View | undefined;
+}
+
+/** By replica, the last comparison that it has taken part in, and the state that it really had there. */
+const judged = new WeakMap<RunningReplica, { readonly round: string; readonly state: string }>();
+
+/** Checks each verdict that a member's node receives. */
+export function watchVerdicts(
+  world: Pick<World, "probe" | "violate"> & { readonly members: readonly Host[] },
+  host: Host,
+  options: RaftNodeOptions<void>,
+): RaftNodeOptions<void> {
+  const { comparedState, comparison } = options;
+  if (comparedState === undefined || comparison === undefined) return options;
+  let view: View | undefined;
+  const onResult = (differing: readonly number[], compared: readonly number[]) => {
+    comparison.onResult?.(differing, compared);
+    const { id, up } = host;
+    if (up === undefined || view === undefined || !compared.includes(id)) return;
+    const { isProven, resync } = up.operations.parts.record.facts;
+    const { disputed = [], largestGroup } = up.node.health.corruption ?? {};
+    // Until the members have agreed once, as after a restore, they may all serve.
+    if (up.node.isCorrupt || (disputed.length > 0 && isProven !== true)) return void judged.delete(up);
+    const own = { round: `${view.index}/${compared}/${differing}/${resync?.number}`, state: stateOf(view) };
+    judged.set(up, own);
+    if (largestGroup !== undefined) world.probe("verdicts without a majority");
+    for (const other of world.members) {
+      const theirs = other.up?.node.isCorrupt === false ? judged.get(other.up) : undefined;
+      if (theirs?.round === own.round && theirs.state !== own.state)
+        world.violate("verdicts", `members ${id} and ${other.id} were compared, and serve different states`);
+    }
+  };
+  return {
+    ...options,
+    comparison: { ...comparison, onResult },
+    comparedState() {
+      (options.machine as QueuedMachine).run(() => (view = host.view));
+      return comparedState();
+    },
+  };
+}

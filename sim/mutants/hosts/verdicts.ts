@@ -1,0 +1,86 @@
+/** Mutants of the verdict on members that differ, and of the checks that keep them from differing. */
+
+import type { HostMutant } from "../mutant.js";
+
+const JUDGE = "host/node/repair/verdict.ts";
+const COMPARISON = "host/node/repair/state-comparison.ts";
+const VERDICTS = "host/replica/divergence/verdicts.ts";
+const SUBMITTER = "host/replica/calls/submitter.ts";
+const REHEARSALS = "host/replica/upgrades/rehearsals.ts";
+const SCHEMA = "host/replica/upgrades/schema-guard.ts";
+const IMPORT = "host/replica/upgrades/imported-database.ts";
+
+type Row = readonly [name: string, rule: string, file: string, text: string, instead: string];
+
+// biome-ignore format: a table
+const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
+  "node/repair/verdict": [
+    ["prefers-the-highest-id", "Among equal groups, the one with the lowest id serves.",
+      JUDGE, "Math.min(...one) - Math.min(...other)", "Math.min(...other) - Math.min(...one)"],
+    ["prefers-a-small-group", "The largest group serves.", JUDGE, "other.length - one.length || ", ""],
+    ["lets-a-minority-clear-itself", "Only a majority of all members overturns a verdict.",
+      JUDGE, 'rule === "majority" ? compared : members', "compared"],
+  ],
+  "replica/divergence/verdicts": [
+    ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
+    ["ends-with-its-leader", "Outliers stay so while the member that serves is away.",
+      COMPARISON, "knownOutliers.push(member)", "void member"],
+    ["is-sent-once", "The leader repeats a verdict.", COMPARISON, "(this.#announcement, this.result.outliers)", "(this.#announcement, [])"],
+    ["passes-the-lead-around", "A wrong leader hands over only to a better member.",
+      COMPARISON, " && policy?.rule === undefined", " && policy !== null"],
+    ["waits-for-the-next-round", "Different outcomes start a comparison.", VERDICTS, "this.#due.rounds > 0", "this.#due.rounds > 9"],
+    ["spares-commands", "A wrong member takes no command.", SUBMITTER, "if (node.isCorrupt) throw", "if (node.term < 0) throw"],
+    ["spares-commands-in-flight", "A wrong member gives up its pending commands.",
+      "host/replica/replica.ts", "this.calls.submitter.giveUpIfWrong();", ""],
+    ["binds-before-the-upgrade", "An agreement counts only once all members can enforce a verdict.",
+      VERDICTS, "if (clusterVersion >= ClusterVersion.PINNED)", "if (clusterVersion >= 0)"],
+    ["binds-a-new-digest", "The default digest only reports until the members have agreed.",
+      VERDICTS, '? "report" : "majority"', '? "majority" : "majority"'],
+    ["report-bars-migrations", "A difference that is only reported bars no version.",
+      VERDICTS, 'this.rule !== "report" || ', "true || "],
+    ["never-binds-after-an-upgrade", "An agreement of all members ends the reporting.",
+      VERDICTS, "differing.length === 0", "differing.length < 0"],
+    ["is-not-passed-on", "Members tell each other that they have agreed.", VERDICTS, "if (isProven === true)", "if (isProven === null)"],
+    ["needs-strict", "Databases are compared without any option.",
+      "host/machine/durable.ts", "if (!(ISOLATION in definition)) return undefined;", "if (strict === undefined) return undefined;"],
+    ["counts-migrators", "The tables of migrators are not compared.", "host/machine/durable.ts", "...MIGRATORS_TABLES, ", ""],
+  ],
+  "replica/divergence/resync": [
+    ["outlasts-a-copy", "A member that has copied the chosen state may pass it on.",
+      "host/replica/divergence/resync.ts", "this.#comparedUnder !== this.order", "this.#comparedUnder === null"],
+  ],
+  "replica/upgrades/compared-rehearsals": [
+    ["ignores-rehearsals", "Rehearsed migrations are compared.", REHEARSALS, "hash !== one.hash", "hash !== hash"],
+    ["keeps-an-old-rehearsal", "After a failure, all members rehearse again.", REHEARSALS, " || state.isOutdated", ""],
+  ],
+  "replica/upgrades/state-checks": [
+    ["activates-a-forgotten-field", "A migration that leaves out a new field fails.", SCHEMA, "newFields !== undefined", "newFields === null"],
+    ["activates-a-bundle-with-a-new-field", "A bundle with a new field needs a migration.",
+      SCHEMA, "this.stateChecks.findNewFields(store.state)", "undefined"],
+    ["starts-with-a-forgotten-field", "A program with a new field does not start on the old state.",
+      "host/replica/upgrades/state-checks.ts", "if (gap) throw", "if (gap === null) throw"],
+  ],
+  "replica/upgrades/imported-database": [
+    ["precedes-the-founding", "States are compared only after the founding.",
+      "host/replica/state/queued-machine.ts", "if (version === 0)", "if (version < 0)"],
+    ["imports-an-old-schema", "An imported database has all columns.", IMPORT, "missing.length > 0", "missing.length < 0"],
+    ["imports-an-old-version", "An imported database has run all migrations.", IMPORT, "applied.length !== wanted.length", "false"],
+  ],
+  "machine/sqlite/indexes": [
+    ["ignores-indexes", "Each row is looked up in each index.", "host/machine/sqlite/indexes.ts", "if (!found)", "if (found === null)"],
+    ["checks-indexes-only-at-a-start", "A comparison verifies the indexes.",
+      "host/machine/durable-store.ts", "await view?.verify();", ""],
+  ],
+};
+
+export const VERDICT_MUTANTS: readonly HostMutant[] = Object.entries(BY_TEST).flatMap(([test, rows]) =>
+  rows.map(([name, rule, file, text, instead]) => ({
+    name: `replica-verdict-${name}`,
+    rule,
+    file,
+    text,
+    instead,
+    replicas: true,
+    tests: [`tests/host/${test}.test.ts`],
+  })),
+);

@@ -1,0 +1,217 @@
+/** What members serve once they are known to differ. */
+
+import { describe, expect, it } from "vitest";
+import {
+  CorruptError,
+  defineDurableMachine,
+  defineMachine,
+  type Machine,
+  sqliteStore,
+} from "../../../../host/index.js";
+import type { ReplicaParts } from "../../../../host/replica/parts.js";
+import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { Deployment } from "../upgrades/deployment.js";
+
+/** A machine in memory whose command `tell` stores and returns a setting of its host. `note` only stores it. */
+function notes(setting: string): Machine {
+  const note = (lines: string[]) => void lines.push(setting);
+  const commands = {
+    add: (lines: string[]) => lines.push("added"),
+    note,
+    tell: (lines: string[]) => note(lines) ?? setting,
+  };
+  const queries = { lines: (lines: string[]) => lines.join() };
+  return defineMachine({ name: "notes", initial: (): string[] => [], commands, queries }) as Machine;
+}
+
+/** The same in SQLite, with no option. */
+function table(setting: string, more: object = {}): Machine {
+  const note = (db: Database) => void db.prepare("INSERT INTO notes (line) VALUES (?)").run(setting);
+  const migrator = `CREATE TABLE kysely_migration AS SELECT '${Math.random()}' AS time`;
+  return defineDurableMachine({
+    name: "notes",
+    ...sqliteStore(openDatabase),
+    initial: (db: Database) => void db.exec(`CREATE TABLE notes (line); ${migrator}`),
+    commands: { note, tell: (db: Database) => note(db) ?? setting },
+    queries: { lines: (db: Database) => db.prepare("SELECT group_concat(line) AS lines FROM notes").get()?.["lines"] },
+    ...more,
+  }) as Machine;
+}
+
+class Cluster extends Deployment {
+  readonly #directories = new Map<number, string>();
+
+  /** Member `id` has the setting `settings[id - 1]`. */
+  constructor(
+    private readonly define: (setting: string) => Machine,
+    private readonly settings: string,
+  ) {
+    super(settings.length);
+    this.keepOutliers();
+  }
+
+  /** Starts members, or restarts them one after the other. */
+  async run(ids = this.ids, more: Partial<ReplicaParts> = {}, define = this.define): Promise<this> {
+    for (const id of ids) {
+      if (this.running.has(id)) await this.stop(id);
+      const directory = this.#directories.get(id) ?? temporaryDirectory();
+      this.#directories.set(id, directory);
+      await this.start(define(this.settings[id - 1] as string), id, { directory: async () => directory, ...more });
+      await this.sleep(1500);
+    }
+    return this;
+  }
+
+  /** Runs a command, and waits for far less than the usual 30 s between rounds. */
+  async diverge(command: string): Promise<void> {
+    await this.command(1, command).catch(() => undefined);
+    await this.sleep(1000);
+  }
+
+  /** For each running member, its answer, or "-" if it refuses. */
+  async answers(): Promise<string> {
+    const ask = async (id: number) => this.member(id).queries["lines"]?.(undefined, { consistency: "local" });
+    const refused = (error: unknown) => (error instanceof CorruptError ? "-" : Promise.reject(error));
+    const ids = this.ids.filter((id) => this.running.has(id));
+    return (await this.settle(Promise.all(ids.map((id) => ask(id).catch(refused))))).join(" ");
+  }
+
+  async compare(): Promise<void> {
+    await this.settle(this.leading.node.compareStates());
+    await this.sleep(50);
+  }
+
+  get leading() {
+    return this.member(this.ids.find((id) => this.running.get(id)?.isLeader) ?? 0);
+  }
+
+  get earlierRelease(): Partial<ReplicaParts> {
+    return { runtime: { ...this.runtime, maxClusterVersion: ClusterVersion.BUNDLES } };
+  }
+}
+
+describe("once outcomes differ", () => {
+  it.each([
+    ["aab", "a a -"],
+    ["abb", "- b b"],
+    ["abc", "a - -"],
+    ["ab", "a -"],
+    ["abccd", "- - c c -"],
+  ])("members with the settings %s answer %s within a second", async (settings, answers) => {
+    const cluster = await new Cluster(notes, settings).run();
+    await cluster.diverge("tell");
+    expect(await cluster.answers()).toBe(answers);
+    const serving = cluster.ids.filter((id) => answers.split(" ")[id - 1] !== "-");
+    await cluster.until(() => serving.some((id) => cluster.member(id).isLeader));
+    expect(cluster.ids.filter((id) => cluster.member(id).isReady)).toEqual(serving);
+    expect(await cluster.command(serving[0] as number, "add")).toBe(2);
+  });
+
+  it("a wrong member takes no command, and gives up those in flight", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("note");
+    const wrong = cluster.member(3);
+    const { node } = wrong;
+    // The command reaches the leader only after the verdict.
+    const request = node.requests.request;
+    node.requests.request = () => new Promise(() => undefined);
+    const inFlight = Promise.resolve(wrong.commands["add"]?.(undefined, { timeout: Number.POSITIVE_INFINITY })).catch(
+      (error: unknown) => error,
+    );
+    await cluster.compare();
+    node.requests.request = request;
+    expect(await Promise.race([inFlight, "pending"])).toMatchObject({ message: expect.stringContaining("differs") });
+    await expect(cluster.command(3, "add")).rejects.toThrow(CorruptError);
+  });
+
+  it("a member that has missed its verdict gets it later", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("note");
+    cluster.drops = (_, to, bytes) => to === 3 && Buffer.from(bytes).includes('"nothing"');
+    await cluster.compare();
+    await cluster.sleep(5000);
+    cluster.drops = () => false;
+    await cluster.sleep(2000);
+    expect(await cluster.answers()).toBe("a a -");
+  });
+});
+
+describe("a verdict without a majority", () => {
+  it("outlasts restarts and leaders, overwrites nothing, and ends with a resync", async () => {
+    const cluster = await new Cluster(notes, "abc").run();
+    await cluster.diverge("tell");
+    expect(cluster.told).toContain("no majority agrees, so of these only node 1 may serve");
+    await cluster.stop(1);
+    await cluster.run([3, 2]);
+    await cluster.compare();
+    expect(await cluster.answers()).toBe("- -");
+    const { term } = cluster.leading.node;
+    await cluster.sleep(5000);
+    expect(cluster.leading.node.term).toBe(term);
+    await cluster.run([1]);
+    expect(await cluster.answers()).toBe("a - -");
+    await cluster.settle(cluster.operationsOf(1).resync(3, 5000));
+    await cluster.sleep(3000);
+    expect(await cluster.answers()).toBe("c c c");
+  });
+
+  it("yields to a majority that an absent member completes", async () => {
+    const cluster = await new Cluster(notes, "abb").run();
+    await cluster.stop(3);
+    await cluster.diverge("tell");
+    await cluster.sleep(5000);
+    expect(await cluster.answers()).toBe("a -");
+    await cluster.run([3]);
+    await cluster.sleep(5000);
+    expect(await cluster.answers()).toBe("- b b");
+  });
+});
+
+it("members of an earlier release that have no majority keep serving after their upgrade", async () => {
+  const cluster = new Cluster(notes, "abc");
+  await cluster.run(cluster.ids, cluster.earlierRelease);
+  await cluster.diverge("note");
+  await cluster.run();
+  await cluster.compare();
+  expect([await cluster.answers(), cluster.told]).toEqual(["a b c", expect.stringContaining("no majority tells")]);
+});
+
+it("a member learns from its peers that they have all agreed once", async () => {
+  const cluster = await new Cluster(notes, "aaa").run();
+  await cluster.stop(2, 3);
+  await cluster.editRecord(3, { isProven: undefined as never });
+  await cluster.run([3]);
+  expect(cluster.operationsOf(3).parts.record.facts.isProven).toBe(true);
+});
+
+describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
+  it("are compared without any option, except for the tables of migrators", async () => {
+    const cluster = await new Cluster(table, "aab").run();
+    await cluster.compare();
+    expect(cluster.told).not.toContain("differ");
+    await cluster.diverge("note");
+    await cluster.compare();
+    expect(await cluster.answers()).toBe("a a -");
+  });
+
+  it("of an earlier release are only reported, and can be migrated, until they have agreed once", async () => {
+    const cluster = new Cluster(table, "aab");
+    await cluster.run(cluster.ids, cluster.earlierRelease);
+    await cluster.diverge("note");
+    const migrate = (db: Database) => void db.exec("ALTER TABLE notes ADD author");
+    await cluster.run(cluster.ids, {}, (setting) => table(setting, { version: 2, previous: table(setting), migrate }));
+    await cluster.until(() => cluster.versions.every((version) => version === 2));
+    expect(await cluster.answers()).toBe("a a b");
+    expect(cluster.told).toContain("the largest group that agrees is nodes 1, 2. All keep serving");
+    expect(cluster.operationsOf(3).seesDifference).toBe(true);
+
+    await cluster.settle(cluster.operationsOf(1).resync(1, 5000));
+    await cluster.until(() => cluster.told.includes("agree again"));
+    await cluster.until(() => cluster.ids.every((id) => cluster.member(id).isReady));
+    await cluster.diverge("tell");
+    await cluster.sleep(2000);
+    expect(await cluster.answers()).toBe("a,a a,a -");
+  });
+});
