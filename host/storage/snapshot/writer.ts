@@ -6,6 +6,7 @@
 import { invariant } from "../../base/invariant.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
+import { DiskQueue } from "./disk-queue.js";
 import {
   BLOCK_BYTES,
   BLOCK_STRIDE,
@@ -51,6 +52,7 @@ export class FileWriter implements SnapshotWriter {
     private readonly position: EntryPosition,
     private readonly onEnd: (writer: FileWriter) => void,
     private readonly beforeRename?: () => void,
+    private readonly queue = new DiskQueue(),
   ) {}
 
   write(bytes: Uint8Array): Promise<void> {
@@ -66,7 +68,7 @@ export class FileWriter implements SnapshotWriter {
     const { index, term } = this.position;
     const { final, directory, partial } = this.names;
     let bytes = 0;
-    await this.enqueue(async () => {
+    const complete = async () => {
       bytes = this.block * BLOCK_BYTES + this.filled;
       if (this.filled > 0) this.seal();
       invariant(this.offset + this.blockStart === fileBytes(bytes), "a snapshot's file is as long as its header says");
@@ -78,7 +80,8 @@ export class FileWriter implements SnapshotWriter {
       this.beforeRename?.();
       this.fs.rename(partial, final);
       await this.fs.syncFolder(directory);
-    });
+    };
+    await this.enqueue(() => this.onDisk(complete));
     this.end();
     return { index, term, bytes };
   }
@@ -103,13 +106,20 @@ export class FileWriter implements SnapshotWriter {
 
   /** Runs this after all earlier calls, unless one of them failed or the image was discarded. */
   private enqueue(action: () => Promise<void>): Promise<void> {
-    this.tail = this.tail.then(() => {
-      if (this.ended) throw new Error("the image was discarded");
-      return action();
-    });
+    this.tail = this.tail.then(() => this.unlessEnded(action));
     // Reported to a waiting caller, and again by every later call.
     this.tail.catch(() => undefined);
     return this.tail;
+  }
+
+  /** Runs an action that waits for the disk, once the queue admits it. */
+  private onDisk(action: () => Promise<void>): Promise<void> {
+    return this.queue.run(() => this.unlessEnded(action));
+  }
+
+  private unlessEnded(action: () => Promise<void>): Promise<void> {
+    if (this.ended) throw new Error("the image was discarded");
+    return action();
   }
 
   private opened(): WalFile {
@@ -134,7 +144,7 @@ export class FileWriter implements SnapshotWriter {
       this.block++;
       this.filled = 0;
       if (this.block === 1) this.grow();
-      if (this.blockStart === this.buffer.length) await this.writeBuffer();
+      if (this.blockStart === this.buffer.length) await this.onDisk(() => this.writeBuffer());
     }
   }
 

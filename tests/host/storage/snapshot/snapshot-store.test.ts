@@ -248,3 +248,33 @@ test("the file that etcdctl saves, with its digest, opens as a backup, but not a
   expect(backup.info).toEqual(info);
   expect(() => SnapshotFile.open(new NodeFileSystem(), name, info.index)).toThrow("bytes but should have");
 });
+
+test("the stores of a process leave half of Node's threads to the log, whatever they do at once", async () => {
+  let running = 0;
+  let peak = 0;
+  async function counted(operation: () => Promise<void>): Promise<void> {
+    peak = Math.max(peak, ++running);
+    await operation().finally(() => running--);
+  }
+  class CountingFileSystem extends NodeFileSystem {
+    override syncFolder(name: string): Promise<void> {
+      return counted(() => super.syncFolder(name));
+    }
+
+    override open(...args: Parameters<NodeFileSystem["open"]>) {
+      const file = super.open(...args);
+      const sync = file.sync.bind(file);
+      return Object.assign(file, { sync: () => counted(sync) });
+    }
+  }
+  const images = [imageOf(100), imageOf(17 * BLOCK_BYTES)];
+  const live = async (_: unknown, group: number) => {
+    const store = new DiskSnapshotStore({ directory: `${directory}/${group}`, fileSystem: new CountingFileSystem() });
+    await store.open();
+    for (const [index, image] of images.entries()) await keep(store, 1 + index, 1, image);
+    await store.remove(1);
+    return store.open();
+  };
+  expect(await Promise.all(Array.from({ length: 12 }, live))).toEqual(Array(12).fill([2]));
+  expect(peak).toBe(2);
+});
