@@ -248,6 +248,15 @@ static void run_refusals(void) {
   announce(V3);
   expect_state(3, MR_DEPLOY_INVALID, "a file was built from another");
   close_cluster(V1);
+
+  open_cluster(CLUSTER_SLOT_SECTORS);
+  deploy(V2);
+  AWAIT(all_run(V2));
+  deploy(V3);
+  AWAIT(all_run(V3));
+  propose(0, V2);
+  expect_state(3, MR_DEPLOY_IDLE, "a withdrawal after the switch begins no deployment");
+  close_cluster(V3);
 }
 
 /* The leader's window still has all entries, and the joiner has no code for the first ones. */

@@ -106,10 +106,11 @@ export class Deployment implements HelloFiles {
     return files.version > own.version && isProceeding(this.#state);
   }
 
-  /** Notes a committed deployment. */
+  /** Notes a committed deployment, unless it names the previous machine: the switch has overtaken that withdrawal. */
   learn(index: number, sha256: string): void {
     const { files, machine, onNotice } = this.#options;
     if (index <= (this.#record?.index ?? 0) || !Number.isSafeInteger(index) || this.#isStopped) return;
+    if (sha256 === machine.running.previous?.sha256) return;
     this.#record = { index, sha256, base: machine.running.sha256 };
     files.writeRecord(this.#record).catch((error) => onNotice({ kind: "machine", message: reasonOf(error) }));
     this.update();

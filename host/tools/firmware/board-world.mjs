@@ -19,6 +19,8 @@ const RARE_SEEDS = [
   230, 478, 2086,
   // A small log blocks a leader.
   3372,
+  // A switch overtakes a withdrawal.
+  339201172,
 ];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */

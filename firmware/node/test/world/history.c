@@ -78,8 +78,10 @@ static void model_typed_entry(board *own, const uint8_t *entry, uint32_t length,
     expect(own, !count("work: timers", length == METALRAFT_ENVELOPE_BYTES) || stamp >= due,
            "a timer fires before it is due");
   } else if (mr_get_u64(entry + MR_SWITCH_INDEX) == 0) {
-    world.deployed = find_file(entry + MR_SWITCH_SHA256);
-    trace(own, "entry %u deploys version %u", (unsigned)world.applied, world.deployed->number);
+    const mr_version *file = find_file(entry + MR_SWITCH_SHA256);
+    /* A withdrawal that the switch has overtaken means nothing. */
+    if (file != file_of(world.version - 1, 0)) world.deployed = file;
+    trace(own, "entry %u deploys version %u", (unsigned)world.applied, file->number);
   }
   count("rare paths: entries that pad the log",
         mr_is_switch(entry, length) && mr_get_u64(entry + MR_SWITCH_INDEX) == UINT64_MAX);
