@@ -1,9 +1,6 @@
 /*
  * Hellos: before two nodes exchange Raft's messages, they compare their machines and the origins of their clusters. The cluster's
- * id alone proves nothing, because people choose it, and mostly choose 1.
- *
- * Members with older firmware send no hello, and all run the key-value store. So a node with the store sends its messages right after
- * its hello, and admits a peer that keeps sending messages but never responds to one.
+ * id alone proves nothing, because people choose it, and mostly choose 1. A node takes no message from a peer whose hello it lacks.
  */
 #include <string.h>
 
@@ -16,13 +13,7 @@
 #define AT_TIMES (HELLO_BYTES + 1u)
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
-/* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
- * goes with each of them, and its response to each of this node's. Few clusters with a final identity have older members. */
-#define LEGACY_AFTER 4u
-#define LEGACY_AFTER_IF_FINAL 16u
-/* An older peer gets a hello with one of so many messages, in case it is a newer one. */
-#define LEGACY_HELLO_INTERVAL 64u
-/* The same for a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
+/* One of so many messages has a hello: to a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
 #define REFRESH_INTERVAL 16u
 /* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
 #define SILENT_AFTER 8u
@@ -88,7 +79,6 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   mr_version_compare(node, rpc->payload + 4, rpc->length >= AT_FILES ? rpc->payload + AT_NEXT : NULL, hello);
   /* A refusal that ends by itself is not logged. */
   if (rpc->length >= MR_HELLO_BYTES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
-  hello->dropped = 0;
   if (matches(node, hello)) {
     hello->is_reported = 0;
     if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES, rpc->payload[HELLO_BYTES] & CLOCK_IS_SETTLED);
@@ -98,7 +88,6 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
 
 /* Counts a message to an admitted peer, and returns whether a hello goes with it. */
 static int is_hello_due(const mr_node *node, mr_hello *hello) {
-  if (hello->kind == MR_PEER_LEGACY) return ++hello->sent % LEGACY_HELLO_INTERVAL == 0;
   if (hello->sent >= SILENT_AFTER || mr_clock_awaits_leader(node)) return 1;
   const int is_awaited = node->upgrade.has_next && !hello->has_next_machine;
   const int is_time_source = mr_machine_status(node)->is_typed && node->core.state->role == METALRAFT_ROLE_LEADER;
@@ -111,15 +100,8 @@ int mr_hello_may_send(mr_node *node, uint32_t peer) {
   mr_hello *hello = entry_of(node, peer);
   const int is_admitted = hello->kind != MR_PEER_UNKNOWN && matches(node, hello);
   if (!is_admitted || is_hello_due(node, hello)) mr_hello_send(node, peer);
+  /* The store has no versions, so the peer's verdict on this hello is the one that this node would reach. */
   return is_admitted || (hello->kind == MR_PEER_UNKNOWN && runs_store(node));
-}
-
-/* Counts a message for which the peer's hello is missing or outdated. Returns whether the peer now counts as an older one. */
-static int turns_out_legacy(const mr_node *node, mr_hello *hello) {
-  const uint32_t limit = mr_origin_is_final(node->log.origin) ? LEGACY_AFTER_IF_FINAL : LEGACY_AFTER;
-  if (!runs_store(node) || hello->dropped++ < limit) return 0;
-  *hello = (mr_hello){.id = hello->id, .kind = MR_PEER_LEGACY, .has_same_machine = 1};
-  return 1;
 }
 
 /* Asks a peer for its hello in place of taking its message. Returns 0. */
@@ -133,16 +115,14 @@ int mr_hello_admits_message(mr_node *node, const uint8_t *message, uint32_t leng
   mr_hello *hello = entry_of(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
   const int is_known = hello->kind != MR_PEER_UNKNOWN;
   if (is_known && !matches(node, hello)) return drop(node, hello, 1);
-  if (hello->kind != MR_PEER_LEGACY) hello->sent = 0;
-  if (is_known && mr_origin_admits(node, hello, message, length)) return node->running;
-  return turns_out_legacy(node, hello) ? mr_origin_admits(node, hello, message, length) && node->running : drop(node, hello, 0);
+  hello->sent = 0;
+  return is_known && mr_origin_admits(node, hello, message, length) ? node->running : drop(node, hello, 0);
 }
 
 int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc) {
   mr_hello *hello = entry_of(node, rpc->peer);
-  if (hello->kind != MR_PEER_UNKNOWN) return matches(node, hello) || drop(node, hello, 1);
-  /* A board sends requests only to a leader whose messages it has taken, so this one is a server's. */
-  return (runs_store(node) && rpc->kind != MR_RPC_JOIN) || drop(node, hello, 0);
+  const int is_known = hello->kind != MR_PEER_UNKNOWN;
+  return (is_known && matches(node, hello)) || drop(node, hello, is_known);
 }
 
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer) {

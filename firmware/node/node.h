@@ -107,8 +107,6 @@ typedef struct mr_pending {
 
 typedef enum mr_peer_kind {
   MR_PEER_UNKNOWN,
-  /* An older release, which sends no hellos. */
-  MR_PEER_LEGACY,
   /* A program whose transport has no place for an identity. */
   MR_PEER_KEEPS_NONE,
   MR_PEER_KEEPS_IDENTITY
@@ -126,8 +124,7 @@ typedef struct mr_hello {
   uint8_t has_same_machine;
   uint8_t has_next_machine;
   uint8_t is_reported;
-  /* Messages from the peer that were dropped since its last hello, and messages to it since its last message. */
-  uint8_t dropped;
+  /* Messages to the peer since its last message. */
   uint8_t sent;
   /* Messages to the peer while its hello needed refreshing. */
   uint8_t sent_to_refresh;

@@ -12,7 +12,7 @@
  *   3. A tentative identity becomes final when the node knows of a committed entry. Every later leader has that entry, and by
  *      rule 2 the same identity or none. Until then the leader takes no commands, so a node that may still change its
  *      identity has none in its log.
- *   4. A leader without an identity got its log from older firmware. It takes a member's final identity, or draws a final one
+ *   4. A leader without an identity got its log from flash that stores none. It takes a member's final identity, or draws a final one
  *      once all members have shown in its term that they have none.
  */
 #include "crc32c.h"
@@ -52,7 +52,7 @@ int mr_origins_match(uint32_t one, uint32_t other) {
 uint32_t mr_origin_first_identity(const mr_node *node, int has_members) {
   const uint32_t identity = identity_of(node->log.origin);
   if (mr_origin_is_final(identity)) return identity;
-  /* Older firmware may have filled the log since. */
+  /* The log may have been filled by firmware that stores no identity. */
   if (node->log.state.snapshot_index > 0) return 0;
   return identity == 0 && has_members && node->log.state.last == 0 ? draw(node) : identity;
 }
@@ -93,7 +93,7 @@ static int is_of_member(const mr_node *node, const mr_hello *hello) {
   return hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin) && mr_node_member(node, hello->id) != NULL;
 }
 
-/* The final identity of a member; 0 if none has shown one. An earlier term's may have been lost to older firmware since. */
+/* The final identity of a member; 0 if none has shown one. An earlier term's may have been lost since. */
 static uint32_t identity_of_members(const mr_node *node, int of_any_term) {
   for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
     const mr_hello *hello = &node->hellos[i];

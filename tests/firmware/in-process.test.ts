@@ -94,7 +94,7 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
 
   it.skipIf(!existsSync(fileOf("hello")))("admit peers by their hellos, and share one identity", () => {
     expect(run("hello").stdout.split("\n")).toEqual([
-      "the store without hellos: 3",
+      "the store without hellos: 0",
       "another machine without hellos: 0",
       "another machine with hellos: 3",
       "boards with the identity: 3",
@@ -119,7 +119,7 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
   it.skipIf(!existsSync(fileOf("identity")))("agree on one identity, and refuse a board of another founding", () => {
     const { status, stderr, stdout } = run("identity");
     expect([status, stderr]).toEqual([0, ""]);
-    expect(stdout).toMatch(/^\d+ seeds: [1-9]\d* with rival first leaders, [1-9]\d* begun by older firmware\n$/);
+    expect(stdout).toMatch(/^\d+ seeds: [1-9]\d* with rival first leaders, [1-9]\d* begun without identities\n$/);
   });
 
   it.skipIf(!existsSync(fileOf("routes")))("find each other at new addresses, and follow no replayed datagram", () => {

@@ -1,5 +1,5 @@
 /*
- * Hellos. The key-value store admits peers that send none, as older firmware does, and no other machine admits them. The cluster's
+ * Hellos. No machine admits a peer that sends none. The cluster's
  * identity reaches every board, and keeps erased boards from bootstrapping the cluster again beside one that has its log. A hello
  * of an earlier term gives no board a second identity.
  */
@@ -7,6 +7,7 @@
 
 #include "cluster.h"
 #include "internal.h"
+#include "random.h"
 
 #define MEMBERS 3u
 /* Heartbeats: twenty election timeouts. */
@@ -46,10 +47,10 @@ static unsigned committing(cluster_machine *machine, cluster_copies *copies) {
   return count;
 }
 
-/* Loses two hellos of three. */
+/* Loses two hellos of three, at random: a fixed pattern could lose the same one in each round. */
 static uint32_t with_few_hellos(uint32_t from, uint32_t to, const uint8_t *datagram) {
-  static uint32_t hellos;
-  return without_hellos(from, to, datagram) || ++hellos % 3 == 0;
+  static uint64_t random_state = 1;
+  return without_hellos(from, to, datagram) || mr_random(&random_state) % 3 == 0;
 }
 
 /* The number of boards that have the first leader's identity on flash, one of which was not there at the bootstrap. */
@@ -103,14 +104,15 @@ static uint32_t without_final_hellos(uint32_t from, uint32_t to, const uint8_t *
   return !mr_origin_is_final(cluster_board(from)->log.origin) || without_hellos(from, to, datagram);
 }
 
-/* Board 2 leads in place of board 1, and then the network heals. Returns the number of boards with the final identity of board 1. */
+/* Board 2 is elected in place of board 1, and then the network heals. Returns the number of boards with the final identity of board 1. */
 static unsigned identified_after_failover(void) {
   unsigned count = 0;
   const uint32_t origin = cluster_board(1)->log.origin;
   if (!mr_origin_is_final(origin)) cluster_give_up("board 1 has no final identity");
+  const uint64_t term = cluster_board(1)->core.state->term;
   isolated = 1;
   run();
-  if (cluster_board(2)->core.state->role != METALRAFT_ROLE_LEADER) cluster_give_up("board 2 does not lead");
+  if (cluster_board(2)->core.state->last_term <= term) cluster_give_up("board 2 was not elected");
   cluster_disturb(NULL);
   run();
   for (uint32_t id = 1; id <= MEMBERS; id++) count += ((cluster_board(id)->log.origin ^ origin) & ~MR_ORIGIN_IDS) == 0;

@@ -1,6 +1,6 @@
 /*
  * The cluster's identity (origin.c), by seeds. A cluster is bootstrapped while datagrams are lost, leaders are cut off, power fails in the
- * middle of writes, and boards change between older and newer firmware. No two boards may ever have different final identities, and
+ * middle of writes, and boards start on flash that stores no identity. No two boards may ever have different final identities, and
  * in the end all have one. Then the same members are founded again, and must refuse a board of the first founding.
  *
  *   metalraft-identity-test [SEEDS]
@@ -22,9 +22,7 @@
 
 static uint64_t seed, random_state;
 static uint32_t loss, isolated, muted;
-/* Older firmware exchanges no hellos, and writes no origin. */
-static int is_older[CLUSTER_BOARDS + 1];
-static unsigned rejections, rivalries, older_foundings;
+static unsigned rejections, rivalries, blank_foundings;
 
 static uint32_t below(uint32_t count) { return mr_random(&random_state) % count; }
 
@@ -39,9 +37,7 @@ static const metalraft_node *state_of(uint32_t id) { return cluster_board(id)->c
 static uint32_t identity_of(uint32_t id) { return cluster_board(id)->log.origin & 0xffffu; }
 
 static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *datagram) {
-  const uint8_t *message = datagram + MR_FRAME_HEADER;
-  const int is_hello = mr_rpc_is_rpc(message) && (message[METALRAFT_HEADER_OFFSET_KIND] & ~MR_RPC_RESPONSE) == MR_RPC_HELLO;
-  if (is_hello && (is_older[from] || is_older[to])) return 0;
+  (void)datagram;
   if (from == isolated || to == isolated || from == muted || below(100) < loss) return 0;
   return below(10) == 0 ? 2 : 1;
 }
@@ -53,10 +49,9 @@ static void count_refusals(uint32_t id, const char *line) {
 
 static void ignore(void *context, const mr_completion *completion) { (void)context, (void)completion; }
 
-static void restart(uint32_t id, int as_older) {
+static void restart(uint32_t id, int lacks_origin) {
   cluster_restart(id);
-  is_older[id] = as_older;
-  if (as_older) mr_flash_log_set_origin(&cluster_board(id)->log, 0);
+  if (lacks_origin) mr_flash_log_set_origin(&cluster_board(id)->log, 0);
 }
 
 static void run(uint32_t beats) {
@@ -66,13 +61,13 @@ static void run(uint32_t beats) {
   }
 }
 
-static void check_identities(int has_older) {
+static void check_identities(int hlacks_origin) {
   uint32_t seen = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     if (!cluster_has_power(id)) continue;
     /* Without commands, such a log has at most one entry from each term. */
     const int is_tentative = identity_of(id) != 0 && (identity_of(id) & FINAL) == 0;
-    expect(has_older || !is_tentative || state_of(id)->last <= state_of(id)->term, "a board without a final identity has a command");
+    expect(hlacks_origin || !is_tentative || state_of(id)->last <= state_of(id)->term, "a board without a final identity has a command");
     if ((identity_of(id) & FINAL) == 0) continue;
     expect(seen == 0 || seen == identity_of(id), "two boards have different final identities");
     seen = identity_of(id);
@@ -80,14 +75,14 @@ static void check_identities(int has_older) {
 }
 
 /* Single ticks, so that faults come between the messages of an election and of the first commit. */
-static void run_with_faults(int has_older) {
+static void run_with_faults(int hlacks_origin) {
   uint32_t first_leaders = 0;
   int has_rivals = 0;
   for (uint32_t step = 0; step < 8 * FAULTY_BEATS; step++) {
     const uint32_t id = 1 + below(MEMBERS);
     if (step % 8 == 0) cluster_pass();
     cluster_tick(id);
-    if (!cluster_has_power(id)) restart(id, is_older[id]);
+    if (!cluster_has_power(id)) restart(id, 0);
     if (state_of(id)->role == METALRAFT_ROLE_LEADER && identity_of(id) != 0 && (identity_of(id) & FINAL) == 0) {
       has_rivals |= first_leaders != 0 && first_leaders != identity_of(id);
       first_leaders = identity_of(id);
@@ -95,9 +90,9 @@ static void run_with_faults(int has_older) {
     }
     if (below(150) == 0) isolated = below(2) * id;
     if (below(100) == 0) cluster_cut_power(id, 1 + below(4));
-    if (below(150) == 0) restart(id, has_older && below(3) == 0);
+    if (below(150) == 0) restart(id, hlacks_origin && below(3) == 0);
     if (below(3) == 0 && state_of(id)->leader != 0) mr_node_submit(cluster_board(id), (const uint8_t *)"?", 1, ignore, NULL);
-    check_identities(has_older);
+    check_identities(hlacks_origin);
   }
   rivalries += (unsigned)has_rivals;
 }
@@ -111,21 +106,21 @@ static uint32_t expect_one_cluster(void) {
   return identity_of(1);
 }
 
-static void start_blank(uint32_t id, int as_older) {
+static void start_blank(uint32_t id, int lacks_origin) {
   cluster_start(id, MEMBERS, SECTORS);
-  restart(id, as_older);
+  restart(id, lacks_origin);
 }
 
-/* Founds a cluster, and upgrades it. Returns its identity. */
-static uint32_t found(int has_older) {
-  int is_all_older = 1;
+/* Founds a cluster. Returns its identity. */
+static uint32_t found(int hlacks_origin) {
+  int all_lack_origin = 1;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
-    start_blank(id, has_older && below(3) != 0);
-    is_all_older &= is_older[id];
+    start_blank(id, hlacks_origin && below(3) != 0);
+    all_lack_origin &= cluster_board(id)->log.origin == 0;
   }
-  older_foundings += (unsigned)is_all_older;
+  blank_foundings += (unsigned)all_lack_origin;
   loss = 10 * below(4);
-  run_with_faults(has_older);
+  run_with_faults(hlacks_origin);
   loss = isolated = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     restart(id, 0);
@@ -172,6 +167,6 @@ static void run_seed(void) {
 int main(int count, char **arguments) {
   const unsigned long seeds = count > 1 ? strtoul(arguments[1], NULL, 10) : DEFAULT_SEEDS;
   for (seed = 1; seed <= seeds; seed++) run_seed();
-  printf("%lu seeds: %u with rival first leaders, %u begun by older firmware\n", seeds, rivalries, older_foundings);
+  printf("%lu seeds: %u with rival first leaders, %u begun without identities\n", seeds, rivalries, blank_foundings);
   return 0;
 }

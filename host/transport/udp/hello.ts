@@ -1,7 +1,6 @@
 /**
  * The hellos by which members of a cluster with boards compare their machines and their clusters' identities (firmware/node/hello.c).
- * Older releases send none, and all run the key-value store. So a node with the store admits a peer that keeps sending messages but
- * never responds to a hello.
+ * A node takes no message from a peer whose hello it lacks, unless it has nothing to compare: no machine and no identity.
  *
  *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | 1 if the sender keeps an identity |
  *
@@ -39,10 +38,7 @@ const HelloAt = {
 } as const;
 /** The number of peers remembered. Beyond it, the oldest is dropped, and later asked for its hello again. */
 const MAX_PEERS = 64;
-/** Counts of messages that time the hellos. firmware/node/hello.c has the same six, with their reasons. */
-const LEGACY_AFTER = 4;
-const LEGACY_AFTER_IF_FINAL = 16;
-const LEGACY_HELLO_INTERVAL = 64;
+/** Counts of messages that time the hellos. firmware/node/hello.c has the same three, with their reasons. */
 const REFRESH_INTERVAL = 16;
 const SILENT_AFTER = 8;
 const REPORT_AFTER = 8;
@@ -75,8 +71,6 @@ interface Hello extends PeerIdentity {
 
 interface Peer {
   hello: Hello | undefined;
-  /** Messages from the peer that were dropped since its last hello. */
-  dropped: number;
   /** Messages to the peer since its last message. */
   sent: number;
   /** Messages to the peer while its hello needed refreshing. */
@@ -90,8 +84,6 @@ function encodeTime(time: number) {
   bytes.writeBigUInt64LE(BigInt.asUintN(64, BigInt(Math.floor(time))));
   return bytes;
 }
-
-const LEGACY: Hello = { kind: "legacy", identity: 0, term: 0, machine: sha256(STORE_NAME), next: "" };
 
 export class Hellos {
   readonly #options: HellosOptions;
@@ -146,15 +138,14 @@ export class Hellos {
       if (++this.#withheldVotes >= REPORT_AFTER) this.#options.onRefused(undefined, WAITS_FOR_LEADER);
       return this.#drop(to);
     }
-    if (hello === undefined ? !this.#runsStore : !this.#matches(to, hello)) return this.#drop(to);
+    if (hello === undefined) {
+      if (this.#needsHellos) this.greet(to);
+      // The store has no versions, so the peer's verdict on this hello is the one that this node would reach.
+      return this.#options.machine === undefined;
+    }
+    if (!this.#matches(to, hello)) return this.#drop(to);
     if (identity === undefined) return true;
-    peer.sent += 1;
-    const isDue =
-      hello?.kind === "legacy"
-        ? peer.sent % LEGACY_HELLO_INTERVAL === 0
-        : hello === undefined ||
-          peer.sent > SILENT_AFTER ||
-          (hello.kind === "keeps-identity" && !identity.isShared(hello));
+    const isDue = ++peer.sent > SILENT_AFTER || (hello.kind === "keeps-identity" && !identity.isShared(hello));
     const { next } = this.#names;
     const isAwaited = next !== undefined && !this.hasMachine(to, next);
     const needsRefresh = isAwaited || this.#wasmMachine?.isTimeSource();
@@ -170,7 +161,7 @@ export class Hellos {
     if (isFetch(message)) return this.#wasmMachine?.files !== undefined;
     const request = decodeRequest(message);
     const rpc = request ?? decodeResponse(message);
-    if (rpc?.kind !== RpcKind.HELLO) return this.#admitsRpc(from, rpc?.kind);
+    if (rpc?.kind !== RpcKind.HELLO) return this.#admitsPeer(from);
     this.#takeHello(rpc, request !== undefined);
     return false;
   }
@@ -183,7 +174,6 @@ export class Hellos {
     const identity = view.getUint16(0, true);
     const peer = this.#peer(from);
     const files = payload.subarray(HelloAt.FILES);
-    peer.dropped = 0;
     peer.hello = {
       kind: keepsIdentity ? "keeps-identity" : "keeps-none",
       identity: keepsIdentity || isFinal(identity) ? identity : 0,
@@ -208,30 +198,20 @@ export class Hellos {
   }
 
   #admitsMessage(from: NodeId, message: Uint8Array): boolean {
-    const identity = this.#identity;
+    if (!this.#admitsPeer(from)) return false;
     const peer = this.#peer(from);
-    const { hello } = peer;
-    if (hello !== undefined && !this.#matches(from, hello)) return this.#drop(from);
-    if (identity === undefined) return hello !== undefined || this.#runsStore || this.#drop(from);
-    if (hello?.kind !== "legacy") peer.sent = 0;
-    const verdict = hello === undefined ? "outdated" : identity.admit(hello, message);
-    if (verdict !== "outdated") return verdict === "admitted";
-    if (!this.#runsStore) return this.#drop(from);
-    // A node without an identity has no reason to refuse a stranger with the store, and so elections with older members stay quick.
-    const isHarmless = hello === undefined && identity.shown()?.identity === 0;
-    if (peer.dropped++ >= (isFinal(identity.current) ? LEGACY_AFTER_IF_FINAL : LEGACY_AFTER)) peer.hello = LEGACY;
-    else if (!isHarmless) return this.#drop(from);
-    return identity.admit(LEGACY, message) === "admitted";
+    peer.sent = 0;
+    const verdict = (peer.hello && this.#identity?.admit(peer.hello, message)) ?? "admitted";
+    return verdict === "outdated" ? this.#drop(from) : verdict === "admitted";
   }
 
-  #admitsRpc(from: NodeId, kind: number | undefined): boolean {
+  #admitsPeer(from: NodeId): boolean {
     const { hello } = this.#peer(from);
-    const isAdmitted = hello === undefined ? this.#runsStore && kind !== RpcKind.JOIN : this.#matches(from, hello);
-    return isAdmitted || this.#drop(from);
+    return (hello === undefined ? !this.#needsHellos : this.#matches(from, hello)) || this.#drop(from);
   }
 
-  get #runsStore(): boolean {
-    return this.#options.machine === undefined;
+  get #needsHellos(): boolean {
+    return this.#options.machine !== undefined || this.#identity !== undefined;
   }
 
   get #wasmMachine(): HelloMachine | undefined {
@@ -263,7 +243,7 @@ export class Hellos {
     if (known !== undefined) return known;
     const [oldest = 0] = this.#peers.keys();
     if (this.#peers.size === MAX_PEERS) this.#peers.delete(oldest);
-    const peer = { hello: undefined, dropped: 0, sent: 0, sentToRefresh: 0 };
+    const peer = { hello: undefined, sent: 0, sentToRefresh: 0 };
     this.#peers.set(id, peer);
     return peer;
   }

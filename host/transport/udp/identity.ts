@@ -50,8 +50,8 @@ export interface BoardIdentityOptions {
 
 /** A peer's identity, by its latest hello. */
 export interface PeerIdentity {
-  /** "legacy": an older release, which sends no hellos. "keeps-none": its transport has no option `identity`. */
-  readonly kind: "legacy" | "keeps-none" | "keeps-identity";
+  /** "keeps-none": its transport has no option `identity`. */
+  readonly kind: "keeps-none" | "keeps-identity";
   readonly identity: number;
   readonly term: number;
 }
@@ -226,7 +226,7 @@ export class BoardIdentity {
     const random = () => this.#runtime.random();
     if (this.#identity === undefined) {
       const stored = this.#store.boardIdentity;
-      // An older release may have filled the log since.
+      // A transport without identities may have filled the log since.
       if (snapshotIndex > 0) this.#set(finalOrNone(stored));
       else this.#set(stored === NONE && lastIndex === 0 && node.members().length > 0 ? drawTentative(random) : stored);
     }
@@ -244,7 +244,7 @@ export class BoardIdentity {
     return node.members().flatMap(({ id }) => (id === own ? [] : [this.#peers.peer(id)]));
   }
 
-  /** The final identity of a member. One of an earlier term may have been lost to an older release since. */
+  /** The final identity of a member. One of an earlier term may have been lost since. */
   #identityOfMembers(): number {
     const { term } = this.#node().status;
     const counts = (peer: PeerIdentity) => peer.kind !== "keeps-identity" || peer.term === term;

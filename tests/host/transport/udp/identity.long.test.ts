@@ -1,6 +1,6 @@
 /**
  * The identity of a cluster with boards, on real nodes in virtual time, by seeds. A cluster is bootstrapped while messages are lost, leaders
- * are cut off, writes of the identity are slow, fail or lose power, and nodes change between an older and this release.
+ * are cut off, writes of the identity are slow, fail or lose power, and nodes change between keeping an identity and keeping none.
  * METALRAFT_SEEDS sets the number of seeds.
  */
 
@@ -23,7 +23,6 @@ import {
   finalOrNone,
   type PeerIdentity,
 } from "../../../../host/transport/udp/identity.js";
-import { isRpc } from "../../../../host/transport/udp/rpc-format.js";
 import { Random } from "../../../../sim/base/random.js";
 import { VirtualClock } from "../../../support/clocks.js";
 import { byExtent } from "../../../support/extent.js";
@@ -45,7 +44,7 @@ interface Disk {
 interface Member {
   readonly node: RaftNode<EntryPosition>;
   readonly timers: ManualTimers;
-  readonly isOlder: boolean;
+  readonly keepsNone: boolean;
   /** Ends the write in flight, with or without its effect. */
   cutPower(): void;
 }
@@ -68,8 +67,8 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       ![from, to].includes(this.isolated) && from !== this.muted && this.random.below(100) >= this.loss;
   }
 
-  /** Starts or restarts a node. An older release exchanges no hellos, and drops the identity from its file. */
-  async restart(id: number, isOlder = false): Promise<void> {
+  /** Starts or restarts a node. One that keeps no identity also loses the stored one. */
+  async restart(id: number, keepsNone = false): Promise<void> {
     await this.stop(id);
     const disk = this.disks.get(id) ?? {
       storage: new MemoryStorage(),
@@ -77,7 +76,7 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       identity: 0,
     };
     this.disks.set(id, disk);
-    if (isOlder) disk.identity = 0;
+    if (keepsNone) disk.identity = 0;
     const runtime = { ...this.clock.runtime, random: () => this.random.float() };
     const { store, cutPower } = this.#storeOn(disk);
     const inner = new MemoryTransport(this.#network, id);
@@ -85,23 +84,22 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       id,
       cluster: CLUSTER,
       machine: undefined,
-      identity: { node: () => node, store, runtime },
+      identity: keepsNone ? undefined : { node: () => node, store, runtime },
       send: (to, message) => inner.send(to, message),
       onRefused: (peer, reason) => peer !== undefined && this.refusals.push(reason),
     });
-    const receive = (message: Uint8Array) =>
-      isOlder ? !isRpc(viewOf(message)) : hellos.receive(viewOf(message).getUint32(Header.from, true), message);
+    const receive = (message: Uint8Array) => hellos.receive(viewOf(message).getUint32(Header.from, true), message);
     const transport: Transport = {
       start: async (events) => {
         await inner.start({ ...events, message: (message) => receive(message) && events.message(message) });
-        if (!isOlder) hellos.start();
+        hellos.start();
       },
       get commandHold() {
         return hellos.commandHold;
       },
       addPeer: (peer) => inner.addPeer(peer),
       removePeer: (peer) => inner.removePeer(peer),
-      send: (to, message) => (isOlder || hellos.maySend(to, message)) && inner.send(to, message),
+      send: (to, message) => hellos.maySend(to, message) && inner.send(to, message),
       stop: () => hellos.stop().then(() => inner.stop()),
     };
     const timers = new ManualTimers({ seed: 1 + this.random.below(2 ** 30) });
@@ -120,7 +118,7 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       onFailure: (error) => this.failures.push(error),
     });
     await this.settle(node.start());
-    this.started(id, { node, timers, isOlder, cutPower });
+    this.started(id, { node, timers, keepsNone, cutPower });
   }
 
   /** The final identities on the disks, 0 for none. */
@@ -133,12 +131,12 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
     await this.sleep(STEP);
   }
 
-  /** Founds the cluster under faults, upgrades it node by node, and returns its identity. */
-  async found(hasOlder: boolean): Promise<number> {
+  /** Founds the cluster under faults, gives each node a store for it, and returns its identity. */
+  async found(isMixed: boolean): Promise<number> {
     const { random } = this;
     await this.stopAll();
     this.disks.clear();
-    for (const id of this.ids) await this.restart(id, hasOlder && !random.oneIn(3));
+    for (const id of this.ids) await this.restart(id, isMixed && !random.oneIn(3));
     this.loss = 10 * random.below(4);
     for (let ms = 0; ms < FAULTY_MS; ms += STEP) {
       await this.step();
@@ -146,16 +144,16 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       const { node } = this.member(id);
       if (node.isLeader && this.identities[id - 1] === 0 && random.oneIn(3)) this.isolated = id;
       if (random.oneIn(60)) this.isolated = random.below(2) * id;
-      if (random.oneIn(50)) await this.restart(id, hasOlder && random.oneIn(3));
+      if (random.oneIn(50)) await this.restart(id, isMixed && random.oneIn(3));
       else if (node.isLeader) node.propose(text("command")).catch(() => undefined);
       expect(new Set(this.identities.filter((identity) => identity !== 0)).size).toBeLessThan(2);
       // Without commands, a log has at most one entry from each term.
       const { lastIndex, term } = this.member(id).node.status;
-      if (!hasOlder && this.identities[id - 1] === 0) expect(lastIndex).toBeLessThanOrEqual(term);
+      if (!isMixed && this.identities[id - 1] === 0) expect(lastIndex).toBeLessThanOrEqual(term);
     }
     this.loss = 0;
     this.isolated = 0;
-    for (const id of this.ids) if (this.member(id).isOlder) await this.restart(id);
+    for (const id of this.ids) if (this.member(id).keepsNone) await this.restart(id);
     return this.agreed();
   }
 
@@ -237,6 +235,30 @@ describe("nodes among boards", () => {
     },
   );
 });
+
+it.each([0, 0x8007])(
+  "a node with the store and the identity %i admits no peer that sends no hello",
+  (boardIdentity) => {
+    const status = { id: 1, running: true, role: "FOLLOWER", term: 1, commit: 0, lastIndex: 5, snapshotIndex: 0 };
+    const node = () => ({ status, members: () => [{ id: 1 }, { id: 2 }] });
+    const store = { boardIdentity, keepBoardIdentity: async () => undefined };
+    const common = {
+      id: 1,
+      cluster: CLUSTER,
+      machine: undefined,
+      send: () => undefined,
+      onRefused: () => undefined,
+    };
+    const hellos = new Hellos({ ...common, identity: { node, store } });
+    const vote = new Uint8Array(Header.size);
+    viewOf(vote).setUint16(Header.magic, MessageFormat.MAGIC, true);
+    vote[Header.kind] = MessageKind.VOTE_REQUEST;
+    expect(Array.from({ length: 100 }, () => hellos.receive(2, vote))).not.toContain(true);
+
+    new Hellos({ ...common, id: 2, identity: undefined, send: (_, hello) => hellos.receive(2, hello) }).greet(1);
+    expect(hellos.receive(2, vote)).toBe(true);
+  },
+);
 
 describe("a hello of an earlier term", () => {
   const TERM = 3;
