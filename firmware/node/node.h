@@ -82,9 +82,9 @@ typedef struct mr_node_options {
    * override those of the log at every start. */
   const uint8_t *bootstrap;
   uint32_t bootstrap_length;
-  /* For a cluster with a key; NULL for one without. */
+  /* Encrypts datagrams with the cluster's key. It may be NULL only with `unsealed_too`. */
   mr_aead *aead;
-  /* With a key: also exchange plain datagrams with members that have none yet. */
+  /* Accept plain datagrams, which anyone can send, and send them to members without the key. */
   int unsealed_too;
   /* The kinds of events that `observe` gets, if it is not NULL. It must not call the node. */
   uint32_t event_mask;

@@ -18,7 +18,8 @@ const char mr_flags_usage[] =
     "  --machine FILE          run this file from `metalraft machine build`, and not the key-value store\n"
     "  --election-timeout MS   1000 unless stated; the heartbeat is a tenth of it\n"
     "  --datagram-key FILE     encrypt datagrams with the key in this file, which all members have\n"
-    "  --unsealed-too          with such a key: speak without it to members that have none yet\n"
+    "  --unsealed-too          accept unencrypted datagrams, which anyone can send; beyond loopback, a node\n"
+    "                          needs this or a key\n"
     "  --format                erases the flash first. Never do that to a member that keeps its id: writes that were\n"
     "                          acknowledged can be lost. Remove it, and add it under an id that was never used\n"
     "\n"
@@ -27,6 +28,12 @@ const char mr_flags_usage[] =
 static int complain(const char *name, const char *value, const char *wanted) {
   fprintf(stderr, "metalraft-node: %s is \"%s\", and must be %s\n", name, value, wanted);
   return -1;
+}
+
+/* Any other name may come to mean any address. */
+static int is_loopback(const char *address) {
+  const int is_numeric = address[strspn(address, "0123456789.")] == ':';
+  return (is_numeric && strncmp(address, "127.", 4) == 0) || strncmp(address, "localhost:", 10) == 0;
 }
 
 static int takes_value(const char *name) {
@@ -96,8 +103,11 @@ int mr_flags_parse(mr_flags *flags, int count, char **arguments) {
     fprintf(stderr, "metalraft-node: --id, --cluster, --listen and --flash are needed\n\n%s", mr_flags_usage);
     return -1;
   }
-  if (flags->unsealed_too && flags->datagram_key == NULL) {
-    return complain("--unsealed-too", "", "given together with --datagram-key");
+  if (flags->datagram_key == NULL && is_loopback(flags->listen)) flags->unsealed_too = 1;
+  if (flags->datagram_key == NULL && !flags->unsealed_too) {
+    fprintf(stderr, "metalraft-node: anyone who reaches %s could command this node: give --datagram-key, or --unsealed-too\n",
+            flags->listen);
+    return -1;
   }
   flags->plan = mr_board_plan(flags->plan.cluster, flags->plan.id, flags->plan.election_timeout);
   return 0;

@@ -170,6 +170,7 @@ static void start(board *own, uint32_t members) {
       .plan = plan_of(own->id),
       .machine = &own->machine,
       .aead = keys == NULL ? NULL : &own->aead,
+      .unsealed_too = keys == NULL,
       .slots = own->hardware.slots.device == NULL ? NULL : &own->hardware.slots,
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,

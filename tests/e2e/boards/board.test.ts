@@ -56,6 +56,11 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
     expect(run("--members", "1=a").text).toContain('--members has "1=a": its address must be HOST:PORT');
     const started = ["--id", "1", "--cluster", "0x5", "--flash", join(temporaryDirectory(), "flash"), "--listen"];
     expect(run(...started, `${HOST}:0`).status).toBe(0);
+    for (const address of ["0.0.0.0:70000", "127.example:70000"]) {
+      const hint = expect.stringContaining("give --datagram-key, or --unsealed-too");
+      expect(run(...started, address)).toEqual({ status: 2, text: hint });
+    }
+    expect(run(...started, "0.0.0.0:70000", "--unsealed-too").text).toContain("cannot listen");
     expect(run(...started, `${HOST}:70000`)).toEqual({
       status: 1,
       text: expect.stringContaining(`cannot listen on ${HOST}:70000: a port is a number up to 65535`),

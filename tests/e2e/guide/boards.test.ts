@@ -9,10 +9,12 @@ import { BUILT } from "../../firmware/esp-idf/project.js";
 import { Board, type BoardOptions } from "../../support/processes/board.js";
 import { ROOT } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
+import { openLan } from "../../support/processes/lan.js";
 import { Reader } from "./reader.js";
 import { commands, shapeOf, snippet } from "./snippets.js";
 
 const THREE_BOARDS = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
+const KEY = "5e".repeat(32);
 const THERMOSTAT = join(BUILT, "../machines/thermostat.wasm");
 
 /** Starts the board at 192.168.1.2N. Without members, it waits to be added. */
@@ -57,34 +59,34 @@ async function ready(reader: Reader, address: string): Promise<void> {
   await eventually(url, async () => (await fetch(url)).ok || undefined);
 }
 
-/** A board on the fakes of ESP-IDF, which runs a program of the reader's directory `build`. */
-function powerOn(reader: Reader, id: number, program: string): FakeBoard {
-  const hardware = { FAKE_FLASH: join(reader.directory, `${id}.flash`) };
-  return new FakeBoard(hardware, join(reader.directory, "build", program));
-}
-
-test("your own ESP-IDF project switches its relay with the cluster's state", async () => {
+test("your own ESP-IDF project forms a cluster, and switches its relay with the cluster's state", async ({ skip }) => {
+  const lan = await openLan(skip);
   const reader = new Reader();
-  const port = await reader.port("192.168.1.21:7400");
-  const program = await reader.localized(snippet("firmware", "start_thermostat"));
-  reader.write("snippet.c", program.replace("port = 7400", `port = ${port}`));
-  buildOnFakes(join(reader.directory, "build"), { METALRAFT_MACHINE_FILE: `"${THERMOSTAT}"` }, "guide_project");
-  const board = powerOn(reader, 1, "guide_project");
-  const others = await startBoards(reader, [2, 3], THREE_BOARDS, "--machine", THERMOSTAT);
-  await onLeader(reader, others, "propose set 20.0");
+  reader.write("snippet.c", snippet("firmware", "start_thermostat"));
+  const build = join(reader.directory, "build");
+  buildOnFakes(build, { METALRAFT_MACHINE_FILE: `"${THERMOSTAT}"` }, "guide_project");
+  const plugIn = async (name: string) =>
+    new FakeBoard({ FAKE_FLASH: join(build, name), KEY }, join(build, "guide_project"), await lan.addHost());
+  const [first, second, board] = [await plugIn("first"), await plugIn("second"), await plugIn("third")];
+  await first.type("create");
+  await second.type("join");
+  await second.until("members", /(voter.*){2}/);
+  await board.type("join");
+  await board.until("members", /(voter.*){3}/);
+  await first.until("propose set 20.0", /^ok/);
   expect(await board.type("!led")).toBe("0 after 0");
 
   expect(await board.type("press")).toBe("pressed");
   await board.until("!led", /^1 /);
-  expect(await others[0]?.ask("query")).toBe("value set 20.5, measured 20.0, heating");
+  expect(await second.type("query")).toBe("value set 20.5, measured 20.0, heating");
   const restarted = await board.powerCycle();
   await restarted.until("!led", /^1 /);
-  await onLeader(reader, others, "propose measured 25.0");
+  await first.until("propose measured 25.0", /^ok/);
   await restarted.until("!led", /^0 /);
-  await onLeader(reader, others, "propose measured 15.0");
+  await first.until("propose measured 15.0", /^ok/);
   await restarted.until("!led", /^1 /);
 
-  for (const other of others) await other.kill();
+  for (const other of [first, second]) await other.powerOff();
   await restarted.until("!led", /^0 /);
   // The board's own copy says that it heats.
   const alone = await restarted.powerCycle();
@@ -105,11 +107,13 @@ test("the loop of a new port makes a majority with one other board", async () =>
   const program = join(reader.directory, "port");
   const sources = [join(ROOT, "tests/e2e/guide/port.c"), ...libraries, "libvmlib.a", "-lm", "-lpthread"];
   const flags = [reader.directory, ...includes.map((name) => join(firmware, name))].map((path) => `-I${path}`);
-  execFileSync("cc", ["-Wall", "-Wextra", "-Werror", ...flags, ...sources, "-o", program], { cwd: BUILT });
+  execFileSync("cc", ["-Wall", "-Wextra", "-Werror", `-DKEY="${KEY}"`, ...flags, ...sources, "-o", program], { cwd: BUILT });
 
+  reader.write("key", KEY);
+  const common = { cluster: 1n, members: await reader.localized(members), datagramKey: join(reader.directory, "key") };
   const boardAt = async (id: number, options: Partial<BoardOptions>) => {
     const [port, flash] = [await reader.port(`10.0.0.${id}:7400`), join(reader.directory, `${id}.flash`)];
-    const board = new Board({ id, cluster: 1n, port, flash, members: await reader.localized(members), ...options });
+    const board = new Board({ ...common, id, port, flash, ...options });
     await board.start();
     return board;
   };

@@ -1,4 +1,4 @@
-/* A port around the loop of docs/guide/porting.md, which boards.test.ts writes to snippet.c. It takes the flags of metalraft-node. */
+/* A port around the loop of docs/guide/porting.md, which boards.test.ts writes to snippet.c. It takes the flags of metalraft-node, and KEY from the compiler. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 static uint64_t pool[1 << 18];
 static metalraft_core core;
 static mr_node node;
+static mr_aead aead;
 static mr_udp udp;
 static posix_flash flash;
 
@@ -36,7 +37,7 @@ static void log_line(void *context, const char *line) {
 
 static void wait_for_datagram(int32_t ms) { poll(&(struct pollfd){udp.socket, POLLIN, 0}, 1, ms); }
 
-static void run(uint64_t cluster, uint32_t id) {
+static void run(uint64_t cluster, uint32_t id, const char *key) {
   const mr_platform platform = {MR_UDP_PLATFORM(&udp), .now = now, .random = random_bits, .log = log_line, .flash = &flash.device};
   const metalraft_core_options core_options = {
       .module = metalraft_module,
@@ -47,6 +48,8 @@ static void run(uint64_t cluster, uint32_t id) {
       .arena_bytes = 65536,
       .stack_bytes = 65536,
   };
+  uint8_t seed[MR_AEAD_KEY];
+  for (size_t i = 0; i < sizeof seed; i++) seed[i] = (uint8_t)random_bits(NULL);
 #include "snippet.c"
 }
 
@@ -58,7 +61,7 @@ int main(int count, char **arguments) {
   /* The line that the test waits for. */
   puts("{}");
   fflush(stdout);
-  run(flags.plan.cluster, flags.plan.id);
+  run(flags.plan.cluster, flags.plan.id, KEY);
   log_line(NULL, node.problem);
   return 1;
 }

@@ -64,7 +64,7 @@ test.skipIf(rootOf("WAMR") === undefined)(
 
     rmSync(at("node_modules"), { recursive: true });
     renameSync(at("c"), at("metalraft"));
-    const chosen = { ...ENGINES.wasm2c, WAMR_ENABLE_INTERP: "n", METALRAFT_POOL_KIB: "0" };
+    const chosen = { ...ENGINES.wasm2c, WAMR_ENABLE_INTERP: "n", METALRAFT_POOL_KIB: "0", METALRAFT_UNSEALED_TOO: "y" };
     buildOnFakes(at("build"), chosen, "example", at("metalraft"));
     const [port = 0] = await freePorts(1);
     const fresh = new FakeBoard({ FAKE_FLASH: at("flash") }, at("build/example"));

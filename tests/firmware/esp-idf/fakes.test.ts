@@ -77,12 +77,19 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   });
 
   it("a first boot logs no error, and the console works on the chip's own USB port", async () => {
-    const board = await powerOn(newHardware({ FAKE_USB: "1" })).setUp({ port: (await freePorts(1))[0] ?? 0, key: "" });
+    const board = await powerOn(newHardware({ FAKE_USB: "1" })).setUp({ port: (await freePorts(1))[0] ?? 0 });
     expect(await board.type("create")).toMatch(/^ok: this is node/);
     expect(await board.type("put a b")).toMatch(/^ok/);
     await board.powerOff();
     expect(board.log).toContain("I metalraft: this board has no id yet");
     expect(board.log).not.toContain("E metalraft");
+  });
+
+  it("a board without a key does not start, until it gets one", async () => {
+    const board = await powerOn(newHardware()).setUp({ port: (await freePorts(1))[0] ?? 0, key: "" });
+    expect(await board.type("create")).toMatch(/^refused: .* give it the cluster's key, or set unsealed_too$/);
+    const keyed = await board.setUp({ key: "07".repeat(32) });
+    expect(await keyed.type("create")).toMatch(/^ok: this is node/);
   });
 
   it("a board that fails with reason 2 names the setting that lets it connect", async () => {

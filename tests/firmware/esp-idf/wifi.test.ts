@@ -40,6 +40,7 @@ describe.skipIf(rootOf("WAMR") === undefined)("a restart of Wi-Fi", { timeout: 1
       METALRAFT_MACHINE_FILE: `"${join(directory, "lamp.wasm")}"`,
       METALRAFT_WIFI_SSID: '"home"',
       METALRAFT_WIFI_RESTART_AFTER: "5",
+      METALRAFT_UNSEALED_TOO: "y",
     };
     buildOnFakes(join(directory, "build"), settings, "example");
   }, 300_000);

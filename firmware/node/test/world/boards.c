@@ -37,7 +37,7 @@ int start_node(board *own) {
   uint64_t members[METALRAFT_BOARD_CONFIGURATION / 8] = {0};
   uint8_t seed[MR_AEAD_KEY];
   mr_node_options options = {world.plan, &own->watched, (uint8_t *)members, .aead = world.has_key ? &own->aead : NULL,
-                             .slots = &own->hardware.slots};
+                             .unsealed_too = !world.has_key, .slots = &own->hardware.slots};
   options.plan.id = own->id;
   for (uint32_t id = 1; id <= world.initial_members && own->id <= world.initial_members; id++) {
     options.bootstrap_length =

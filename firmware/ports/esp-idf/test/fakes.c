@@ -443,6 +443,19 @@ esp_err_t nvs_set_str(nvs_handle_t handle, const char *key, const char *value) {
   return ESP_OK;
 }
 
+esp_err_t nvs_get_u32(nvs_handle_t handle, const char *key, uint32_t *value) {
+  char text[12];
+  const esp_err_t error = nvs_get_str(handle, key, text, &(size_t){sizeof text});
+  if (error == ESP_OK) *value = (uint32_t)strtoul(text, NULL, 10);
+  return error;
+}
+
+esp_err_t nvs_set_u32(nvs_handle_t handle, const char *key, uint32_t value) {
+  char text[12];
+  snprintf(text, sizeof text, "%lu", (unsigned long)value);
+  return nvs_set_str(handle, key, text);
+}
+
 esp_err_t nvs_commit(nvs_handle_t handle) { return handle == NVS_READWRITE ? ESP_OK : ESP_FAIL; }
 
 void nvs_close(nvs_handle_t handle) { (void)handle; }

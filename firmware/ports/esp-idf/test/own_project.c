@@ -86,6 +86,8 @@ void app_main(void) {
   config.port = 0;
   config.election_timeout = 50;
   config.members = "1=127.0.0.1:7400";
+  EXPECT(strstr(metalraft_replica_start(&config), "give it the cluster's key, or set unsealed_too") != NULL);
+  config.unsealed_too = true;
   EXPECT(strstr(metalraft_replica_start(&config), "a machine needs") != NULL);
   config.machine = metalraft_app_machine();
   wake_a_sleeping_member(config);

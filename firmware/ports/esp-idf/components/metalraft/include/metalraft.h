@@ -7,8 +7,8 @@
  *
  *   metalraft_replica_config config = METALRAFT_REPLICA_CONFIG_DEFAULT();
  *   config.machine = metalraft_configured_machine();
- *   config.id = 1;
- *   config.members = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
+ *   config.id = stored_id;
+ *   config.key = cluster_key;
  *   const char *problem = metalraft_replica_start(&config);
  *
  *   metalraft_reply reply = {0};
@@ -38,9 +38,9 @@ typedef struct metalraft_replica_config {
   /* The initial members, "ID=HOST:PORT,...", the same text on all of them. NULL or empty for a member that joins later.
    * At later starts, the addresses override those of the log. */
   const char *members;
-  /* The cluster's key for datagrams, 64 hexadecimal digits; or two keys with a space between. NULL or empty for none. */
+  /* The cluster's key for datagrams, 64 hexadecimal digits; or two keys with a space between. A member needs it, or `unsealed_too`. */
   const char *key;
-  /* With a key: also exchange plain datagrams with members that have none yet. */
+  /* Accept plain datagrams, so that anyone in the network can command this member, and send them to members without the key. */
   bool unsealed_too;
   uint16_t port;
   /* In ms. The heartbeat is a tenth of it. */
