@@ -3,7 +3,7 @@
  *
  *   switch entry: | "\xffswitch\xff" | u64 index at which it is valid | SHA-256 of the next machine |
  *
- * With index 0, the entry announces a deployment. Every machine refuses that one, also on firmware that knows no deployments.
+ * With index 0, the entry announces a deployment. Every machine refuses that one, so it changes no state.
  */
 #ifndef MR_VERSIONS_H
 #define MR_VERSIONS_H

@@ -18,7 +18,7 @@
  * Records are numbered without a gap across sectors. A torn record's space is skipped and its number is used by the
  * next one, so a missing number is damage and never a tear.
  *
- * The label is the piece after the image's last one; without an image, piece 0 of image 0. Older firmware ignores it there.
+ * The label is the piece after the image's last one; without an image, piece 0 of image 0.
  */
 #ifndef MR_FLASH_FORMAT_H
 #define MR_FLASH_FORMAT_H

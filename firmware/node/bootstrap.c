@@ -41,7 +41,7 @@ static int settle_origin(mr_node *node, int takes_given) {
   uint32_t ids = node->log.origin & MR_ORIGIN_IDS;
   if (takes_given && is_unused(node)) ids = mr_origin_of(node->options.bootstrap);
   else if (has_initial_image && (ids == 0 || is_unused(node))) ids = mr_origin_of(node->core.inbox);
-  /* Older firmware's snapshot does not tell how the cluster began. A board that is alone has most likely been tried alone. */
+  /* A snapshot without an origin does not tell how the cluster began. A board that is alone has most likely been tried alone. */
   const int is_alone = node->core.state->members == 1 && mr_node_member(node, node->options.plan.id) != NULL;
   if (node->log.origin == 0 && ids == 0 && is_alone) ids = mr_origin_of(mr_node_configuration(node));
   return mr_flash_log_set_origin(&node->log, ids | mr_origin_first_identity(node, takes_given || has_initial_image));

@@ -71,6 +71,6 @@ async function attempt(contact: string, { rpc, transport }: JoinOptions): Promis
   if (outcome.kind !== "responded")
     return `the member at ${contact} ignores this one: give the cluster's key, and the file of the machine that it runs`;
   if (outcome.response.status === StatusCode.OK) return undefined;
-  const reasons = "its id is taken, the cluster is full or busy, or the firmware is older than 0.4.0";
+  const reasons = "its id is taken, or the cluster is full or busy";
   return `the leader does not add this member, because ${reasons}: type "learner ${transport.id} ${own}" on the leading board`;
 }

@@ -43,7 +43,7 @@ export class LabelledLog extends WalStorage {
     });
     const stored = /"machine":\s*"([^"]*)"/.exec(text ?? "")?.[1];
     if (stored === this.#machine) return;
-    // Older releases wrote no label.
+    // A stored log may lack the label.
     if (text === undefined || !hasEntries)
       return writeMirrored(file, `${JSON.stringify({ machine: this.#machine })}\n`);
     if (stored === undefined) throw new StorageError(`${file} is damaged: delete it, if the machine has not changed`);

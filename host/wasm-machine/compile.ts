@@ -85,7 +85,7 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
   const wasTyped = previous.calls.length > 0;
   if (variables === undefined)
     throw new MachineFileError(
-      "the previous file is from release 0.2.0, and does not name its variables: give its source with --previous-source",
+      "the previous file has format 1, and does not name its variables: give its source with --previous-source",
     );
   if (wasTyped && exports.handlers.length === 0)
     throw new MachineFileError("the previous machine is typed: export named commands in place of apply and query");
@@ -111,7 +111,7 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
 }
 
 /**
- * Builds a source in format 2, as the successor of its file from release 0.2.0. Format 2 is a little larger, so a
+ * Builds a source in format 2, as the successor of its file in format 1. Format 2 is a little larger, so a
  * source that fits only format 1 keeps that file.
  */
 async function buildOverFormat1(compiler: Compiler, exports: Exports, released: BuiltModule): Promise<BuiltMachine> {
@@ -130,7 +130,7 @@ async function buildOverFormat1(compiler: Compiler, exports: Exports, released: 
 }
 
 /**
- * Compiles a source. Without `previous`, one of interface 1 takes over from the file that release 0.2.0 made of it.
+ * Compiles a source. Without `previous`, one of interface 1 takes over from its own file in format 1.
  * @param previous the machine from which the new one takes over
  * @throws {MachineFileError} with the compiler's messages, or with what no machine may have
  */

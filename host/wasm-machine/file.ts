@@ -50,7 +50,7 @@ export interface MachineContent extends Schema {
   readonly stateBytes: number;
   /** The typed commands and queries. A machine of interface 1 has none. */
   readonly calls: readonly Call[];
-  /** The enums. The list is empty in a machine of interface 1, in one of release 0.3.0, and in a previous machine. */
+  /** The enums. The list is empty in a file without notes on them, and in a previous machine. */
   readonly enums: readonly Enum[];
   /** The texts of its assertions. */
   readonly texts: readonly string[];

@@ -100,7 +100,7 @@ function deepestChain(module: ParsedModule, needOf: (index: number, callees: num
 }
 
 /**
- * The stack for calls, locals and blocks. The files of every release keep this within the limit.
+ * The stack for calls, locals and blocks. The files of every format keep this within the limit.
  * @throws {MachineFileError} if a function is recursive
  */
 export function nestingBytesOf(module: ParsedModule): number {
@@ -129,9 +129,9 @@ export function checkStack(file: MachineContent): string[] {
   const bytes = stackRequestOf(file);
   if (bytes === 0) return [];
   // Format 1 has no notes, and so cannot request a stack.
-  const boards = file.format === 1 ? "boards" : "boards whose firmware is 1.1.0 or older";
+  const effect = file.format === 1 ? "and may stop boards" : "which the estimate of RAM leaves out";
   return [
-    `the machine takes about ${bytes} bytes of stack with the engines WAMR fast and hybrid, and may stop ${boards}: ` +
+    `the machine takes about ${bytes} bytes of stack with the engines WAMR fast and hybrid, ${effect}: ` +
       "shorten the longest functions with loops, and keep lists of numbers in a StaticArray",
   ];
 }

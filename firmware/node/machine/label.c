@@ -24,7 +24,7 @@ int mr_label_check(mr_node *node) {
                  "go back to that one, build a .wasm machine with --previous, or erase the log if it is not needed");
     return -1;
   }
-  /* Older firmware wrote no label. */
+  /* A stored log may lack the label. */
   if (code == 0) code = mr_label_store(node);
   if (code < 0) mr_node_fail(node, "flash", mr_flash_text(code));
   return code < 0 ? -1 : 0;

@@ -9,7 +9,7 @@
 #include "story.h"
 
 /*
- * The smallest partitions of docs/guide/porting.md, and the smallest in which older firmware has begun the store's log.
+ * The smallest partitions of docs/guide/porting.md, and the smallest that a stored log of the store may have.
  */
 enum { STORE_SECTORS = 14, SLOTS_SECTORS = 23, OLD_SECTORS = 10 };
 /* With a key of one byte. */
@@ -252,7 +252,7 @@ static void date_set_back(void) {
 const story stories[] = {
     {"keep a full store with the longest writes in the smallest partition", smallest_partition},
     {"keep a large machine in the smallest partition with slots", smallest_with_slots},
-    {"go on with a smaller log that older firmware has begun and filled", old_partition},
+    {"go on with a smaller log that is stored and full", old_partition},
     {"open the small log with which 1.1.0 has stopped", released_partition},
     {"join after 600 commands", join_late},
     {"join a log that is longer than their partition", join_without_members},

@@ -143,8 +143,8 @@ class DeployCall {
 
   #checkFile(): string | undefined {
     const { file, sha256 } = this.parts.machine.running;
-    // Such a cluster may have members that would take the announcement for a command.
-    if (file.format === 1) return "the cluster runs a file of release 0.2.0: flash the next one";
+    // A machine of that format may take the announcement for a command.
+    if (file.format === 1) return "the cluster runs a file of format 1: flash the next one";
     if (this.program.previous?.sha256 === sha256) return undefined;
     return `the file was not built from the running machine, ${sha256.slice(0, 8)}: build it with --previous and that file`;
   }

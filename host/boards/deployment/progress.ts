@@ -8,7 +8,7 @@ const MEANINGS = {
   fetching: "fetches the file",
   ready: "has the file",
   switched: "has switched",
-  "needs-flashing": "has no slots, no key, the engine wasm2c or older firmware: flash it with the file",
+  "needs-flashing": "has no slots, no key, or the engine wasm2c: flash it with the file",
   "too-large": "refuses the file, which is larger than its slot",
   "no-room": "refuses the file, for which it has too little RAM: make the machine smaller, or flash the boards with it",
   invalid: "refuses the file, which it cannot load",

@@ -1,6 +1,6 @@
 /**
  * Small JSON files that survive a bad sector. The object gets a first field `crc32c`, the checksum of the text without it, and is written twice:
- * as `NAME` and as `NAME.copy`. A file from an earlier release, or one that was edited, counts if it is JSON.
+ * as `NAME` and as `NAME.copy`. A file without a checksum, or one that was edited, counts if it is JSON.
  */
 
 import { crc32c } from "../../base/crc32c.js";
@@ -46,7 +46,7 @@ export function readMirrored(file: string, read: (file: string) => string | unde
   return { text: isFromCopy ? copy : found, isFromCopy, isIntact: false };
 }
 
-/** Whether a file is as an earlier release wrote it: JSON without a checksum, and no intact copy says anything else. */
+/** Whether a file is JSON without a checksum, and no intact copy says anything else. */
 export function lacksChecksum(file: string, read: (file: string) => string | undefined): boolean {
   const text = read(file) ?? "";
   return isJson(text) && !SEALED.test(text) && (unseal(readCopy(file, read)) ?? text) === text;

@@ -15,7 +15,7 @@
  *          16  u64 term of the entry before; 0 if that is unknown and compacted, or if there is none
  *          28  u32 CRC32C of bytes 0..28
  *
- * A release without checkpoints leaves the file alone and starts a segment of its own, which the file does not name.
+ * A log may have later segments, written without checkpoints, which the file does not name.
  */
 
 import { crc32c } from "../../base/crc32c.js";

@@ -17,8 +17,8 @@
  *     40  u32 vote     | the state of the log
  *     44  u32 zero     | before the first record    body
  *     48  u64 compacted|                             hard state: u64 term, u32 vote, u32 zero
- *     56  u64 last    /                              entries: the encoded entry of `index`, as handed in; from
- *                                                             earlier releases, also the entries after it
+ *     56  u64 last    /                              entries: the encoded entry of `index`, as handed in; in a
+ *                                                             shared record, also the entries after it
  *                                                    truncate, compact, mark: nothing
  *
  * The salt is a random number. It distinguishes a segment's own records from bytes that an earlier file, or a value

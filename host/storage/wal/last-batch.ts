@@ -67,9 +67,9 @@ export interface LogEnd {
   /** The last batch: nothing after it was reported durable. Undefined if the checkpoint shows that it is stale. */
   readonly lastBatch: LastBatch | undefined;
   readonly termStarts: readonly TermStart[];
-  /** Whether the checkpoint file exists, and is not intact. Earlier releases wrote none. */
+  /** Whether the checkpoint file exists, and is not intact. A stored log may have none. */
   readonly isCheckpointBad: boolean;
-  /** Whether a copy in the file `last-batch` has damage that neither a crash nor an earlier release explains. */
+  /** Whether a copy in the file `last-batch` has damage that no crash explains. */
   readonly isLastBatchBad: boolean;
 }
 

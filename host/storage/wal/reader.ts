@@ -18,7 +18,7 @@ import type { RecordLocation } from "./log-index.js";
 import { readLocation } from "./recovery/corrupt-record.js";
 import type { Segment } from "./segment.js";
 
-/** Earlier releases let entries share a record up to this size. */
+/** The limit of a record that several entries share. Such records are read, and never written. */
 const SHARED_RECORD_BYTES = 64 * 1024;
 
 /** Entries in memory: `count` of them from index `first` on, in bytes[from, to). */

@@ -38,7 +38,7 @@ export const RpcKind = {
 } as const;
 export type RpcKind = (typeof RpcKind)[keyof typeof RpcKind];
 
-/** The suffix of the address in a JOIN if the requester stays a learner. Releases before 0.4.0 refuse it. */
+/** The suffix of the address in a JOIN if the requester stays a learner. */
 export const LEARNER_SUFFIX = ",learner";
 
 /** Statuses of a response besides the core's status codes. */

@@ -55,7 +55,7 @@ function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (e
           .map(([name, inner]) => `${name}: ${format(inner)}`)
           .join("; ")} }`;
   const types = objectOf(fields, ({ enum: named, type }) => {
-    if (named) return isInput ? `keyof typeof ${enumName(named)} | number` : enumName(named);
+    if (named) return isInput ? `keyof typeof ${enumName(named)} | number` : "number";
     if (!isScalar(type)) return "string";
     if (type === "bool") return "boolean";
     if (type !== "i64" && type !== "u64") return "number";
@@ -68,9 +68,8 @@ function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (e
  * The TypeScript declarations of a typed machine. An enum in a result is a `number`, which fits a caller's own copy of
  * the enum, and a combination of flags.
  * @param name of the machine, such as "irrigation" for the type `Irrigation`
- * @param replaced the earlier declarations. If their results have the enums' types, these stay, because a caller's `switch` may need them
  */
-export function declarationsOf(name: string, calls: readonly Call[], replaced = ""): string {
+export function declarationsOf(name: string, calls: readonly Call[]): string {
   const type = wordsOf(name)
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
     .join("");
@@ -81,11 +80,9 @@ export function declarationsOf(name: string, calls: readonly Call[], replaced = 
         .map((row) => `  ${row.join(" = ")},\n`)
         .join("")}}\n\n`,
   );
-  const replacedTypes = new Set(replaced.match(/(?<==> .*)[\w$]+(?![\w$:])/g));
-  const resultName = enumsOf(calls).some((each) => replacedTypes.has(enumName(each))) ? enumName : () => "number";
   const member = ({ isArray, name: call, parameters, results }: Call) => {
     const input = parameters.length === 0 ? "" : `input: ${typeScriptType(parameters, true, enumName)}`;
-    return `    ${call}: (${input}) => ${typeScriptType(results, false, resultName)}${isArray ? "[]" : ""};\n`;
+    return `    ${call}: (${input}) => ${typeScriptType(results, false, enumName)}${isArray ? "[]" : ""};\n`;
   };
   const members = (kind: Call["kind"]) =>
     `  {\n${calls

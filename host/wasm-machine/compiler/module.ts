@@ -42,7 +42,7 @@ async function parseOutput(compiler: Compiler, pass: Pass, bytes: Uint8Array): P
   }
 }
 
-/** Builds a source of interface 1 to the same bytes as release 0.2.0. */
+/** Builds a source of interface 1 in format 1. The bytes must never change: they are the identity of stored machines. */
 export async function buildFormat1(compiler: Compiler): Promise<BuiltModule> {
   const pass = { entry: format1Entry(compiler.mainImport), options: ["--use", "METALRAFT_FORMAT_1=1"] };
   const { bytes, found, globalNames } = await compiler.compile(pass, (compiled): [Program, TopLevel] => [

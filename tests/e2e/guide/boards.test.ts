@@ -107,7 +107,9 @@ test("the loop of a new port makes a majority with one other board", async () =>
   const program = join(reader.directory, "port");
   const sources = [join(ROOT, "tests/e2e/guide/port.c"), ...libraries, "libvmlib.a", "-lm", "-lpthread"];
   const flags = [reader.directory, ...includes.map((name) => join(firmware, name))].map((path) => `-I${path}`);
-  execFileSync("cc", ["-Wall", "-Wextra", "-Werror", `-DKEY="${KEY}"`, ...flags, ...sources, "-o", program], { cwd: BUILT });
+  execFileSync("cc", ["-Wall", "-Wextra", "-Werror", `-DKEY="${KEY}"`, ...flags, ...sources, "-o", program], {
+    cwd: BUILT,
+  });
 
   reader.write("key", KEY);
   const common = { cluster: 1n, members: await reader.localized(members), datagramKey: join(reader.directory, "key") };

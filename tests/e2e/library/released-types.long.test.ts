@@ -26,19 +26,17 @@ const versions = (entry: string) => `
   });
   export const replica = await startReplica(v2);
   export const holding = <T,>(value: T) => defineMachine({ name: "box", initial: () => ({ value }), commands: {} });`;
-const caller = (file: string) => `
+const CALLER = `
   import { loadMachine, startReplica } from "metalraft";
-  import { type Lamp, Mode } from "./${file}.js";
+  import { type Lamp, Mode } from "./numbers.js";
   const mode = await (await startReplica(await loadMachine<Lamp>(""))).queries.mode();
   export const declared: Mode = mode;`;
 
 const FILES = {
   "index.mts": versions("metalraft"),
   "replica.mts": versions("metalraft/replica"),
-  "numbers.d.ts": declarationsOf("lamp", CALLS, declarationsOf("lamp", CALLS)),
-  "numbers.mts": `${caller("numbers")} enum Own { Off, On } export const tests = [mode === Own.On, mode === 3];`,
-  "enums.d.ts": declarationsOf("lamp", CALLS, "    mode: () => Mode;"),
-  "enums.mts": `${caller("enums")} export const label = { [Mode.Off]: "off", [Mode.On]: "on" }[mode];`,
+  "numbers.d.ts": declarationsOf("lamp", CALLS),
+  "numbers.mts": `${CALLER} enum Own { Off, On } export const tests = [mode === Own.On, mode === 3];`,
   "token.mts": `
     import { connect } from "metalraft/client";
     import type { ServeReplicaOptions } from "metalraft/server";

@@ -10,7 +10,11 @@ const PREVIOUS = "00".repeat(32);
 
 function openDeployment(): Deployment {
   const sha256 = "11".repeat(32);
-  const running = { sha256, previous: { sha256: PREVIOUS }, file: { sha256, version: 1 } } as DeploymentOptions["machine"]["running"];
+  const running = {
+    sha256,
+    previous: { sha256: PREVIOUS },
+    file: { sha256, version: 1 },
+  } as DeploymentOptions["machine"]["running"];
   const ignore = () => undefined;
   const deployment = new Deployment({
     id: 1,

@@ -1,23 +1,13 @@
 /** `machine project`, and the room that a machine has to grow. */
 
-import { execFileSync, spawnSync } from "node:child_process";
-import {
-  appendFileSync,
-  copyFileSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { machineCommand } from "../../../../host/cli/machine/machine.js";
 import { Project, readMachine } from "../../../../host/cli/machine/project-directory.js";
 import { largestPool } from "../../../../host/cli/machine/ram.js";
 import { type Pool, roomOf } from "../../../../host/cli/machine/room.js";
-import { AdminClient } from "../../../../host/client/admin-client.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { COMPILE_TIMEOUT } from "../../wasm-machine/sources.js";
 
@@ -85,21 +75,6 @@ test("an edit follows the version that machine serve saw, and warns of a later i
   expect(image().previous?.sha256).toBe(second.sha256);
 });
 
-test("a deployment asks first if the project's boards need a larger stack", patient, async () => {
-  const { at, run } = desk();
-  const project = new Project(at("p"));
-  await run("project", at("p"), "--wifi", "");
-  const body = { sha256: readMachine(project.imageMachine ?? "").sha256 };
-  onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(Project, "here").mockReturnValue(project);
-  vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  const send = vi.spyOn(AdminClient.prototype, "send").mockResolvedValue({ kind: "done", body } as never);
-  const lines = Array.from({ length: 300 }, (_, at) => `if (uid == ${5_000_000_000 + 7919 * at}) return 1;`);
-  appendFileSync(at("count.ts"), `export function swipe(uid: u64): i32 { ${lines.join("\n")} return 0; }`);
-  await expect(run("deploy")).rejects.toThrow("may stop boards with older firmware, so confirm it with --yes");
-  expect(send.mock.calls.map(([{ method }]) => method)).toEqual(["GET"]);
-});
-
 test("a project keeps its main/, hears what that lacks, and gets a new one once that is moved", patient, async () => {
   const { at, run } = desk();
   expect(await run("project", at("p"), "--wifi", "home", "--wifi-password", "")).not.toContain("main.old");
@@ -114,30 +89,6 @@ test("a project keeps its main/, hears what that lacks, and gets a new one once 
   renameSync(at("p/main"), at("p/main.old"));
   await run("project", at("p"));
   expect(existsSync(at("p/main/pins.c"))).toBe(true);
-});
-
-test("an older project gets the restart of Wi-Fi, unless the user has edited its files", patient, async ({ skip }) => {
-  const { at, run } = desk();
-  const main = "firmware/ports/esp-idf/main";
-  skip(spawnSync("git", ["cat-file", "-e", "ba36f6bc"]).status !== 0, "it needs git, and the commit of release 1.2.0");
-  await run("project", at("p"), "--wifi", "");
-  const files = readdirSync(main).filter((name) => /^(Kconfig|main|member|wifi)\./.test(name));
-  for (const name of files) {
-    const released = execFileSync("git", ["show", `ba36f6bc:${main}/${name}`], { encoding: "utf8" });
-    writeFileSync(at(`p/main/${name}`), released.replaceAll("\n", "\r\n"));
-  }
-  const texts = (directory: string) => files.map((name) => readFileSync(join(directory, name), "utf8"));
-  const unedited = readFileSync(at("p/main/wifi.c"));
-  appendFileSync(at("p/main/wifi.c"), "/* mine */");
-  const edited = texts(at("p/main"));
-  expect(await run("project", at("p"))).toContain("lacks later fixes: a board that its access point forgets");
-  expect(texts(at("p/main"))).toEqual(edited);
-
-  writeFileSync(at("p/main/wifi.c"), unedited);
-  appendFileSync(at("p/main/pins.c"), "/* mine */");
-  expect(await run("project", at("p"))).toMatch(/newer versions of files .* wifi\.c(?!.*warning)/s);
-  expect(texts(at("p/main"))).toEqual(texts(main));
-  expect(readFileSync(at("p/main/pins.c"), "utf8")).toContain("/* mine */");
 });
 
 test("a new project has a version, and a margin of static RAM on the plain ESP32", patient, async () => {
