@@ -1,7 +1,7 @@
 /** Deployment among Node members in the boards' protocol. */
 
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
@@ -56,6 +56,12 @@ async function cluster<M extends AnyWasmMachine = Tally>(hasKey = true, file = f
 it("refuses a file without a key", async () => {
   const member = await (await cluster(false))(1);
   await expect(member.deploy(second as Uint8Array)).rejects.toMatchObject({ name: "DeploymentError", code: "no-key" });
+});
+
+it("refuses to deploy to a cluster that runs a file of format 1", patient, async () => {
+  const start = await cluster(true, readFileSync("tests/e2e/boards/data-0.2.0/thermostat.wasm"));
+  const [member] = [await start(1), await start(2)];
+  await expect(member.deploy(second as Uint8Array, patient)).rejects.toThrow("runs a file of format 1: flash the next");
 });
 
 it("refuses bad files, waits for a member that is off, and serves one that joins with the first file", {
