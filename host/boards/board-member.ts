@@ -15,7 +15,7 @@ import { expectOwnDirectory } from "../member/directory/lock.js";
 import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
 import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
-import { exposureNotice, isExposed, type MemberNotice, removalNotice, warnUnlessRoutine } from "../member/notices.js";
+import { type MemberNotice, removalNotice, warnUnlessRoutine } from "../member/notices.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
 import { NodeFailedError } from "../node/errors.js";
 import type { NodeNotice, RaftNodeOptions } from "../node/options.js";
@@ -77,8 +77,10 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
    * learner.
    */
   readonly join?: string;
-  /** The file of the cluster's key for datagrams. Deployments need it. */
+  /** The file of the cluster's key for datagrams. It is needed beyond loopback, and for deployments. */
   readonly keyFile?: string;
+  /** Allows `listen` beyond loopback without `keyFile`, so that anyone can command the cluster. Default: METALRAFT_INSECURE. */
+  readonly insecure?: boolean | undefined;
   /** The boards' election timeout in ms. The default is 1000, as on the boards. */
   readonly electionTimeout?: number;
   /** Called after each state change, with the last applied log index. */
@@ -95,6 +97,7 @@ const OPTIONS = Object.keys({
   members: 0,
   join: 0,
   keyFile: 0,
+  insecure: 0,
   electionTimeout: 0,
   onChange: 0,
   onNotice: 0,
@@ -158,8 +161,6 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     this.#record = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
     if (hasFiles) this.#record.load();
     this.#initial = hasFiles ? ownerIn(storage.owner)?.members : undefined;
-    if (keyFile === undefined && isExposed(parseAddress(options.listen).host))
-      onNotice(exposureNotice(options.listen, "keyFile"));
     this.#identityFile = new BoardIdentityFile(data);
     const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
     if (keyFile !== undefined) this.#deployment = this.#createDeployment({ id, cluster, send, files, onNotice });
@@ -336,7 +337,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   #createTransport(
-    { id, keyFile, listen }: BoardMemberOptions,
+    { id, insecure, keyFile, listen }: BoardMemberOptions,
     given: { readonly cluster: bigint; readonly onNotice: (notice: Notice) => void },
     clock: () => ClusterClock,
   ): UdpTransport {
@@ -355,6 +356,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       identity: { node: () => this.node, store: this.#identityFile },
       maxMessageBytes: BOARD_CAPACITY.maxMessage,
       keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
+      insecure,
     });
   }
 
@@ -415,7 +417,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
  * Starts a member of a cluster of boards. It does not wait for a leader: commands and queries do.
  * @example
  * const options = { id: 4, listen: "192.168.1.10:7400", join: "192.168.1.21:7400", data: "data/4" };
- * const member = await startBoardMember(await loadMachine("thermostat.wasm"), options);
+ * const member = await startBoardMember(await loadMachine("thermostat.wasm"), { ...options, keyFile: "key" });
  * await member.propose("set 21.5");
  */
 export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(

@@ -26,9 +26,7 @@ export interface MemberNotice {
     /** The cluster has recorded this member's new address. */
     | "moved"
     /** The cluster cannot record this member's new address. */
-    | "wrong-address"
-    /** The member listens beyond loopback, without TLS or a key. */
-    | "exposed";
+    | "wrong-address";
   readonly message: string;
 }
 
@@ -67,20 +65,5 @@ export function founderNotice(id: NodeId, remedy: string): MemberNotice {
     message:
       `member ${id} has peers, but its settings name none. If it ever starts with an empty directory, as when its ` +
       `volume is not mounted, it creates a second cluster and acknowledges writes that the others lack: ${remedy}`,
-  };
-}
-
-/** Whether other machines may reach a socket that listens on this host. */
-export function isExposed(host: string): boolean {
-  return !/^((::ffff:)?127\.[\d.]+|::1|localhost)$/i.test(host);
-}
-
-/** The notice for an address that anyone can reach. `option` is the one that would protect it. */
-export function exposureNotice(address: string, option: string): MemberNotice {
-  return {
-    kind: "exposed",
-    message:
-      `anyone who can reach ${address} can read and change everything: make certificates and keys (metalraft certs) and give ${option}, ` +
-      "or keep strangers out of this network",
   };
 }

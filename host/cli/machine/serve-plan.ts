@@ -2,11 +2,11 @@
 
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
-import { isExposed } from "../../member/notices.js";
 import { ownerIn } from "../../node/owner.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
+import { isExposed, mayBeOpen } from "../../transport/exposure.js";
 import { UsageError } from "../process/output.js";
 import { HTTP_PORT, type Project, ProjectFile } from "./project-directory.js";
 
@@ -25,6 +25,7 @@ export interface ServeFlags {
   readonly token?: string;
   readonly adminToken?: string;
   readonly allowedHosts?: string;
+  readonly insecure?: boolean;
 }
 
 export type ServePlan = Readonly<ReturnType<typeof planServe>>;
@@ -55,6 +56,7 @@ export function planServe(given: string | undefined, flags: ServeFlags, project:
     boardPort,
     udp,
     electionTimeout,
+    insecure: flags.insecure,
     ...portOf(flags, project),
     ...idsOf(data, flags, project),
   };
@@ -62,10 +64,14 @@ export function planServe(given: string | undefined, flags: ServeFlags, project:
 
 function portOf(flags: ServeFlags, project: Project | undefined) {
   const { adminToken = project?.token("admin"), token = project?.token("page") } = flags;
-  const { listen = { host: project ? "0.0.0.0" : "127.0.0.1", port: HTTP_PORT } } = flags;
-  if (token !== undefined || !isExposed(listen.host)) return { listen, token, adminToken };
+  const host = project && mayBeOpen("0.0.0.0", flags.insecure) ? "0.0.0.0" : "127.0.0.1";
+  const { listen = { host, port: HTTP_PORT } } = flags;
+  if (!isExposed(listen.host) || (token !== undefined && mayBeOpen(listen.host, flags.insecure)))
+    return { listen, token, adminToken };
   const address = formatAddress(listen.host, listen.port);
-  throw new UsageError(`anybody who reaches ${address} could make calls: give --token, or listen on 127.0.0.1`);
+  throw new UsageError(
+    `${address} would be open to the network without encryption: give --token and --insecure, or listen on 127.0.0.1`,
+  );
 }
 
 function idsOf(data: string, flags: ServeFlags, project: Project | undefined) {

@@ -58,11 +58,11 @@ function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): Pe
 }
 
 function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, datagrams: DatagramOptions): PeerNetwork {
-  const { addressOf, boardIdentity, cluster, id, onKeyNotice, onNotice } = options;
+  const { addressOf, boardIdentity, cluster, id, insecure, onKeyNotice, onNotice } = options;
   const { keyFile, maxMessageBytes, unsealedToo } = datagrams;
   const keys = keyFile === undefined ? undefined : new KeyFile(keyFile, onKeyNotice);
   const transport = new MemberUdpTransport(
-    { id, cluster, host, port, onNotice, maxMessageBytes, keys, unsealedToo, identity: boardIdentity },
+    { id, cluster, host, port, onNotice, maxMessageBytes, keys, unsealedToo, insecure, identity: boardIdentity },
     addressOf,
   );
   const rpc = new RpcClient({

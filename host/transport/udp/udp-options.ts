@@ -6,6 +6,7 @@ import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { MAX_PORT } from "../address.js";
 import { checkSocket } from "../check-socket.js";
+import { expectProtected } from "../exposure.js";
 import type { Notice } from "../notice.js";
 import type { KeySource } from "./aead/keys.js";
 import type { BoardIdentityOptions } from "./identity.js";
@@ -67,8 +68,10 @@ export interface UdpTransportOptions {
   readonly noticeIntervalMs?: number;
   /** ms before a name that could not be found is looked up again. Default 2000. */
   readonly lookupIntervalMs?: number;
-  /** Keys with which datagrams are encrypted and authenticated: all members have them. Without them, nothing is. */
+  /** Keys with which datagrams are encrypted and authenticated: all members have them. Needed beyond loopback. */
   readonly keys?: KeySource | undefined;
+  /** Allows a socket beyond loopback without `keys`, so that anyone who reaches it can command the node. Default: METALRAFT_INSECURE. */
+  readonly insecure?: boolean | undefined;
   /** With `keys`: whether to exchange unencrypted datagrams with members that have no key yet. Default false. */
   readonly unsealedToo?: boolean | undefined;
   /** The name of the boards' own machine. Only peers with the same one are admitted. Default: the key-value store. */
@@ -105,7 +108,7 @@ export function emptyUdpStats(): UdpStats {
 
 /** The options with their defaults. */
 export type UdpLimits = Required<
-  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "wasmMachine" | "unsealedToo" | "identity">
+  Omit<UdpTransportOptions, "onNotice" | "keys" | "insecure" | "machine" | "wasmMachine" | "unsealedToo" | "identity">
 >;
 
 const MAX_NODE_ID = 0xffffffff;
@@ -118,10 +121,11 @@ const DEFAULTS = {
 
 /**
  * The given options, and the defaults of the others.
- * @throws TransportError that names an option out of its range.
+ * @throws TransportError that names an option out of its range, or if the socket would be open to the network.
  */
 export function resolveUdpOptions({
   keys,
+  insecure,
   identity,
   onNotice: _onNotice,
   unsealedToo: _unsealedToo,
@@ -135,6 +139,7 @@ export function resolveUdpOptions({
     "host",
     "port",
     "keys",
+    "insecure",
     "unsealedToo",
     "machine",
     "wasmMachine",
@@ -161,6 +166,8 @@ export function resolveUdpOptions({
   if (keys !== undefined && !Array.isArray(keys?.current)) {
     throw new TransportError(`keys is ${kindOfSecret(keys)}: give new KeyFile(...), with the name of the file`);
   }
+  const remedy = "give the cluster's key with keys, keyFile or --datagram-key";
+  expectProtected(options, { isProtected: keys !== undefined, insecure, remedy });
   if (
     identity !== undefined &&
     (typeof identity?.node !== "function" || typeof identity.store?.keepBoardIdentity !== "function")

@@ -1,6 +1,7 @@
 /** The guide's commands and programs for boards. The boards are the firmware as processes. */
 
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { until } from "../../firmware/consoles.js";
@@ -20,11 +21,13 @@ const THERMOSTAT = join(BUILT, "../machines/thermostat.wasm");
 /** Starts the board at 192.168.1.2N. Without members, it waits to be added. */
 async function startBoard(reader: Reader, id: number, options: Partial<BoardOptions> = {}): Promise<Board> {
   const { cluster = 1n, flags = [], members } = options;
+  writeFileSync(join(reader.directory, "key"), KEY, { mode: 0o600 });
   const board = new Board({
     id,
     cluster,
     port: await reader.port(`192.168.1.2${id}:7400`),
     flash: join(reader.directory, `${id}.flash`),
+    datagramKey: join(reader.directory, "key"),
     flags: ["--election-timeout", "3000", ...flags],
     ...(members === undefined ? {} : { members: await reader.localized(members) }),
   });

@@ -137,8 +137,9 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   expect(readFileSync(at("door/components/metalraft/modules/machine/door.wasm"))).toEqual(
     readFileSync(at("door/running.wasm")),
   );
-  const servingAgain = inProject("machine serve");
+  const servingAgain = openTerminal(reader, laptop, "door", "metalraft machine serve");
   await servingAgain.shows(/removed from its cluster, and joins again.*leads/s);
+  await servingAgain.shows(/serves http:\/\/127\.0\.0\.1:8201.*restart this with --insecure/s);
   await first.powerOff();
   await second.until("measured 21.5", /^ok/);
   await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 2 swipes") || undefined);

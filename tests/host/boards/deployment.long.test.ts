@@ -1,7 +1,7 @@
 /** Deployment among Node members in the boards' protocol. */
 
 import { randomBytes } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
@@ -56,6 +56,12 @@ async function cluster<M extends AnyWasmMachine = Tally>(hasKey = true, file = f
 it("refuses a file without a key", async () => {
   const member = await (await cluster(false))(1);
   await expect(member.deploy(second as Uint8Array)).rejects.toMatchObject({ name: "DeploymentError", code: "no-key" });
+});
+
+it("starts no member beyond loopback without a key, and writes nothing", async () => {
+  const options = { id: 1, listen: "0.0.0.0:0", data: temporaryDirectory() };
+  await expect(startBoardMember(wasmMachine(first as Uint8Array), options)).rejects.toThrow(/keyFile.*insecure/);
+  expect(readdirSync(options.data)).toEqual([]);
 });
 
 it("refuses to deploy to a cluster that runs a file of format 1", patient, async () => {

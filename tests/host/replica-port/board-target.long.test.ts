@@ -89,7 +89,7 @@ it("a member that cannot join says what to check", async () => {
   await expect(start(4, { join: address(1), members: {} })).rejects.toThrow("give only one");
 });
 
-it("machine serve keeps its id across a restart, and needs a token beyond loopback", async () => {
+it("machine serve keeps its id across a restart, and needs a token and consent beyond loopback", async () => {
   const { address, directory, keyFile, start, tally } = await site();
   const first = await start(1, { members: { 1: address(1) } });
   const file = join(directory, "tally.wasm");
@@ -104,9 +104,12 @@ it("machine serve keeps its id across a restart, and needs a token beyond loopba
     "--data",
     join(directory, "gateway"),
   ];
-  const serve = (listen: string) => new CliProcess(["machine", "serve", file, ...flags, "--listen", listen]);
-  const exposed = serve("0.0.0.0:8201");
-  expect([(await exposed.ended).code, exposed.stderr]).toEqual([1, expect.stringContaining("give --token")]);
+  const serve = (...rest: string[]) => new CliProcess(["machine", "serve", file, ...flags, "--listen", ...rest]);
+  for (const half of ["--insecure", "--token=secret"]) {
+    const exposed = serve("0.0.0.0:8201", half);
+    const hint = expect.stringContaining("give --token and --insecure");
+    expect([(await exposed.ended).code, exposed.stderr]).toEqual([1, hint]);
+  }
   for (const total of [1, 2]) {
     const gateway = serve(address(3));
     await first.commands.add({ amount: 1 }, { timeout: 60_000 });

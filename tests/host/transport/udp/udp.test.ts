@@ -244,6 +244,14 @@ it("refuses options out of their range", () => {
   }
 });
 
+it("listens beyond loopback only with a key, or with consent", () => {
+  const make = (options: Partial<UdpTransportOptions>) => () => new TestNode(1, { host: "0.0.0.0", ...options });
+  expect(make({})).toThrow(/open to the network.*keys, keyFile or --datagram-key.*insecure: true/);
+  expect(make({ unsealedToo: true })).toThrow(TransportError);
+  expect(make({ keys: { current: [clusterKey(new Uint8Array(32))] } })).not.toThrow();
+  expect(make({ insecure: true })).not.toThrow();
+});
+
 it("stops at any time, and is silent afterwards", async () => {
   const [a, b] = await pair();
   expect(() => new TestNode(3).transport.address).toThrow("once start() has resolved");
@@ -260,7 +268,7 @@ it("stops at any time, and is silent afterwards", async () => {
 });
 
 it("reaches IPv4 peers from all interfaces, and is reached by them", async () => {
-  const everywhere = await new TestNode(1, { host: "::" }).start();
+  const everywhere = await new TestNode(1, { host: "::", insecure: true }).start();
   const other = await new TestNode(2).start();
   everywhere.transport.addPeer(2, other.transport.address);
   other.transport.addPeer(1, `${HOST}:${everywhere.port}`);
