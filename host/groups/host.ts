@@ -11,6 +11,7 @@ import { succeeds } from "../base/runtime.js";
 import { warn, warnOfUnknownOptions } from "../base/warning.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
+import { LostDataError } from "../member/roster.js";
 import { capacityHint, checkIdentity, TIMERS } from "../node/check-options.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
@@ -24,6 +25,7 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import { GROUP_CAPACITY } from "./capacity.js";
 import { type Arena, GroupInstance } from "./instance.js";
 import { type GroupRecovery, type RecoverOptions, recoverGroup } from "./recover.js";
+import { HostRoster } from "./roster.js";
 import { HostScrubber } from "./scrubber.js";
 import { SnapshotStores } from "./snapshot-stores.js";
 import { GroupStates } from "./states.js";
@@ -139,6 +141,8 @@ export class GroupHost<Result> {
   /** The counts of damage and repairs in the shared log, and in the nodes that are gone. */
   #damageFound = 0;
   #repairs = 0;
+  /** It exists once the log is open. */
+  #roster: HostRoster | undefined;
   #stage: "new" | "running" | "stopped" = "new";
   #started: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
@@ -159,7 +163,7 @@ export class GroupHost<Result> {
     const schedule = runtime && ((task: () => void) => runtime.nextTurn(task));
     this.#transport = new GroupTransport(options.transport, (group, peer) => this.#concerns(group, peer), schedule);
     this.#stores = new SnapshotStores(options.wal, this.#states);
-    this.#scrubber = new HostScrubber(options.wal, runtime ?? EVENT_LOOP);
+    this.#scrubber = new HostScrubber(options.wal, runtime ?? EVENT_LOOP, () => this.#roster?.scrub());
     this.#timers = new GroupTimers(options.clock ?? new RealTimers(), options);
   }
 
@@ -184,6 +188,7 @@ export class GroupHost<Result> {
       });
       isOpen = true;
       this.#timers.start();
+      await this.#startRoster();
       await this.#transport.start();
       this.#scrubber.start();
     } catch (error) {
@@ -197,8 +202,24 @@ export class GroupHost<Result> {
     }
   }
 
+  #startRoster(): Promise<void> {
+    const { id, runtime = EVENT_LOOP, wal } = this.#options;
+    this.#roster = new HostRoster({
+      id,
+      wal,
+      runtime,
+      transport: this.#transport,
+      now: () => this.#timers.now(),
+      requestsOf: (group) => this.node(group)?.requests,
+      notice: ({ message }) => this.#notice({ kind: "members-missing", message, group: undefined }),
+    });
+    this.#transport.gate = this.#roster;
+    return this.#roster.start();
+  }
+
   /** Creates a group's node and starts it. It continues from what the log has of the group. Resolves when it runs,
-   * or waits for its peers to repair it (`node.repaired()`). Rejects like RaftNode.start. */
+   * or waits for its peers to repair it (`node.repaired()`). Rejects like RaftNode.start, and with a
+   * `LostDataError` once a peer has shown that this host has lost its directory. */
   async add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
     this.#expectRunning();
     expectWhole("the group", group, 0, MAX_GROUP);
@@ -207,6 +228,8 @@ export class GroupHost<Result> {
 
   async #add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
     this.#expectRunning();
+    const { failure } = this.#options.wal;
+    if (failure instanceof LostDataError) throw failure;
     expectObject("the options object of a group", options);
     if (options.snapshots !== undefined) expectObject("snapshots", options.snapshots, ["open", "begin"]);
     const snapshots = options.snapshots && this.#stores.guard(group, options.snapshots);
@@ -373,6 +396,7 @@ export class GroupHost<Result> {
     const stopped = await Promise.allSettled([...this.#groups.values()].map(({ node }) => node.close(options)));
     await this.#states.settled();
     await this.#stores.idle();
+    await this.#roster?.stop();
     const failed = stopped.filter((result) => result.status === "rejected");
     await closeAll([
       ...failed.map(
@@ -424,14 +448,15 @@ export class GroupHost<Result> {
 
   #make(group: number, options: GroupOptions<Result>): RaftNode<Result> {
     const { cluster, id, onFailure, runtime = EVENT_LOOP, wal } = this.#options;
-    return new RaftNode({
+    const capacity = { ...GROUP_CAPACITY, ...this.#options.capacity, ...options.capacity };
+    const node = new RaftNode({
       runtime,
       onNotice: (notice) => this.#notice({ ...notice, group }),
       ...options,
       cluster,
       group,
       id,
-      capacity: { ...GROUP_CAPACITY, ...this.#options.capacity, ...options.capacity },
+      capacity,
       transport: this.#transport.port(group),
       storage: wal.storage(group),
       timers: this.#timers.node(),
@@ -439,6 +464,8 @@ export class GroupHost<Result> {
       instance: this.#instance,
       ...(onFailure === undefined ? {} : { onFailure: (error: NodeFailedError) => onFailure(group, error) }),
     });
+    this.#roster?.attach(node.requests, capacity);
+    return node;
   }
 
   /** Frees the arena of a node that has stopped, unless another call has done so already. */

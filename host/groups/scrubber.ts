@@ -22,6 +22,7 @@ export class HostScrubber {
   constructor(
     private readonly wal: GroupWal,
     private readonly runtime: Runtime,
+    private readonly verifyRoster: () => Promise<void> | undefined,
   ) {}
 
   start(): void {
@@ -38,6 +39,7 @@ export class HostScrubber {
 
   async *#verifyLog(): AsyncGenerator<number> {
     while (!(await this.wal.scrub())) yield CHUNK_COST;
+    await this.verifyRoster();
   }
 
   async *#verifySnapshots(): AsyncGenerator<number> {

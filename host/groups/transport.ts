@@ -9,6 +9,7 @@
 
 import { Header } from "../core/abi.js";
 import type { NodeId, Transport, TransportEvents } from "../traits/transport.js";
+import { isPacket } from "../transport/requests/format.js";
 import { Outbox } from "./outbox.js";
 
 /** Counts since the transport was made. */
@@ -22,7 +23,19 @@ export interface GroupTransportStats {
 /** Whether a group needs to know that a peer cannot be reached. */
 export type Concern = (group: number, peer: NodeId) => boolean;
 
+/** Decides which Raft messages pass (roster.ts). Peer requests always do. */
+export interface GroupGate {
+  /** Whether this host may send. */
+  readonly isOpen: boolean;
+  /** Whether a group may receive a message of this peer. */
+  admits(peer: NodeId, group: number): boolean;
+  /** Called when a group has a peer that no other group has. */
+  added(): void;
+  unreachable(peer: NodeId, reason: string): void;
+}
+
 export class GroupTransport {
+  gate: GroupGate | undefined;
   /** @internal */
   readonly queueLimits: Transport["queueLimits"];
   readonly #transport: Transport;
@@ -48,6 +61,15 @@ export class GroupTransport {
 
   connectedPeers(): readonly NodeId[] | undefined {
     return this.#transport.connectedPeers?.();
+  }
+
+  /** The peers of all groups. */
+  get peers(): Iterable<NodeId> {
+    return this.#peers.keys();
+  }
+
+  groupsOf(peer: NodeId): readonly number[] {
+    return [...(this.#peers.get(peer) ?? [])];
   }
 
   get stats(): GroupTransportStats {
@@ -90,6 +112,7 @@ export class GroupTransport {
     if (groups === undefined) this.#peers.set(peer, new Set([group]));
     else groups.add(group);
     if (groups === undefined || address !== "") this.#transport.addPeer(peer, address);
+    if (groups === undefined) this.gate?.added();
   }
 
   removePeer(group: number, peer: NodeId): void {
@@ -100,21 +123,25 @@ export class GroupTransport {
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
-    this.#outbox.add(to, bytes);
+    if (this.gate?.isOpen !== false || isPacket(bytes)) this.#outbox.add(to, bytes);
   }
 
   #message(bytes: Uint8Array): void {
-    const port = bytes.length < Header.size ? undefined : this.#ports.get(readGroup(bytes));
+    const header = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    const group = bytes.length < Header.size ? -1 : header.getUint32(Header.group, true);
+    const port = this.#ports.get(group);
     if (port === undefined) {
       this.#dropped++;
       return;
     }
+    if (!isPacket(bytes) && this.gate?.admits(header.getUint32(Header.from, true), group) === false) return;
     this.#delivered++;
     port.events?.message(bytes);
   }
 
   #unreachable(peer: NodeId, reason: string): void {
-    for (const group of [...(this.#peers.get(peer) ?? [])]) {
+    this.gate?.unreachable(peer, reason);
+    for (const group of this.groupsOf(peer)) {
       if (this.#concerns(group, peer)) this.#ports.get(group)?.events?.unreachable(peer, reason);
     }
   }
@@ -160,8 +187,4 @@ class Port implements Transport {
     this.events = undefined;
     this.#transport.detach(this.#group, this);
   }
-}
-
-function readGroup(bytes: Uint8Array): number {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(Header.group, true);
 }

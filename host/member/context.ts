@@ -4,6 +4,7 @@ import { decodeData, encodeData } from "../machine/codec.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import { PROBE_KIND } from "../transport/requests/format.js";
+import type { PeerRequests } from "../transport/requests/peer-requests.js";
 import type { PeerRequestError } from "../transport/requests/requester.js";
 import type { MemberRecord } from "./directory/record.js";
 import type { GatedTransport } from "./gate.js";
@@ -27,12 +28,17 @@ export interface ClusterContext {
   readonly notice: (notice: MemberNotice) => void;
 }
 
+/** The part of a context that peer requests need. */
+export interface RequestContext extends Pick<ClusterContext, "electionTimeout"> {
+  readonly node: { readonly requests: Pick<PeerRequests, "handle" | "request"> };
+}
+
 /**
  * Sends a peer request of plain data.
  * @returns undefined if there is no response
  */
 export function ask<Response>(
-  { electionTimeout, node }: ClusterContext,
+  { electionTimeout, node }: RequestContext,
   peer: NodeId,
   kind: number,
   request: unknown,
@@ -65,7 +71,7 @@ export async function askForChange<Response>(
 
 /** Handles peer requests of plain data. */
 export function serve<Request, Response>(
-  { node }: ClusterContext,
+  { node }: RequestContext,
   kind: number,
   handler: (request: Request, from: NodeId) => Promise<Response>,
 ): void {

@@ -22,7 +22,7 @@ import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
 import { identitiesMatch } from "../transport/cluster-identity.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
-import { ask, type ClusterContext, serve } from "./context.js";
+import { ask, type ClusterContext, type RequestContext, serve } from "./context.js";
 import { compareLists, type FirstList, firstListOf, missingMembersNotice } from "./first-list.js";
 import type { MemberNotice } from "./notices.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
@@ -52,6 +52,15 @@ interface Description<Program> {
   readonly identity?: bigint;
   /** The responder's initial members, until its log has a configuration. */
   readonly firstList?: FirstList | undefined;
+}
+
+/** A host of groups in the place of a node. It has peers, but no log and no list of members of its own. */
+export type HostView = RequestContext["node"] & { members(): readonly { readonly id: NodeId }[] };
+
+export interface RosterContext extends Omit<ClusterContext, "node" | "runtime" | "transport"> {
+  readonly node: ClusterContext["node"] | HostView;
+  readonly runtime: Pick<ClusterContext["runtime"], "after" | "now" | "random" | "timeOfDay">;
+  readonly transport: Pick<ClusterContext["transport"], "isOpen">;
 }
 
 export interface RosterOptions<Program> {
@@ -95,7 +104,9 @@ export class LostDataError extends Error {
 }
 
 export class Roster<Program> {
-  readonly #context: ClusterContext;
+  readonly #context: RosterContext;
+  /** The node whose log and members the roster compares; undefined for a host of groups. */
+  readonly #node: ClusterContext["node"] | undefined;
   readonly #options: RosterOptions<Program>;
   readonly #admission: Admission;
   readonly #restore: RestoreGuard;
@@ -118,9 +129,10 @@ export class Roster<Program> {
   /** The messages of the notices so far. Each round finds their causes again. */
   readonly #reported = new Set<string>();
 
-  constructor(context: ClusterContext, options: RosterOptions<Program>, admission: Admission) {
-    const { signal } = context;
+  constructor(context: RosterContext, options: RosterOptions<Program>, admission: Admission) {
+    const { node, signal } = context;
     this.#context = context;
+    this.#node = "status" in node ? node : undefined;
     this.#options = options;
     this.#admission = admission;
     this.#restore = new RestoreGuard(context, options.identity);
@@ -179,15 +191,15 @@ export class Roster<Program> {
     this.#wake = new AbortController();
     const callers =
       transport.isOpen || this.#caller === undefined || peers.includes(this.#caller) ? [] : [this.#caller];
-    const open = [...peers, ...callers].filter((peer) => !this.#isSettled(peer));
+    const open = [...peers, ...callers].filter((peer) => !this.isSettled(peer));
     const known = await Promise.all(open.map((peer) => this.#confirm(peer)));
     // Only now, because a leader among them may have accepted this directory.
     const peer = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
     if (peer !== undefined) return this.#refuse(peer);
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
-    const missing = this.#hasBegun ? [] : peers.filter((peer) => !this.#isSettled(peer));
-    if ((hasMajority && missing.length === 0) || callers.some((peer) => this.#isSettled(peer))) this.#admission.admit();
+    const missing = this.#hasBegun ? [] : peers.filter((peer) => !this.isSettled(peer));
+    if ((hasMajority && missing.length === 0) || callers.some((peer) => this.isSettled(peer))) this.#admission.admit();
     else if (hasMajority) this.#reportMissing(missing);
   }
 
@@ -218,7 +230,12 @@ export class Roster<Program> {
 
   /** Whether this member and each one that keeps storage ids have stored each other's. */
   get isKnownToAll(): boolean {
-    return this.peers().every((peer) => this.#isSettled(peer));
+    return this.peers().every((peer) => this.isSettled(peer));
+  }
+
+  /** Whether a peer has stored this member's storage id, or keeps none. */
+  isSettled(peer: NodeId): boolean {
+    return this.#confirmed.has(peer) || this.#mute.has(peer);
   }
 
   /** The other members. */
@@ -244,12 +261,8 @@ export class Roster<Program> {
 
   /** Whether the cluster is known to have begun: this member has a log, joins, has met data, or is called by an admitted peer. */
   get #hasBegun(): boolean {
-    const isCalled = this.#caller !== undefined && this.#isSettled(this.#caller);
+    const isCalled = this.#caller !== undefined && this.isSettled(this.#caller);
     return !this.#isNew || this.#options.joins || (this.#context.record.facts.minLeaderIndex ?? 0) > 0 || isCalled;
-  }
-
-  #isSettled(peer: NodeId): boolean {
-    return this.#confirmed.has(peer) || this.#mute.has(peer);
   }
 
   /** The storage ids that this member sends to its peers. */
@@ -279,19 +292,22 @@ export class Roster<Program> {
   }
 
   async #noteLog(): Promise<void> {
-    const { node, record } = this.#context;
-    if (this.#log !== undefined && !record.facts.hasLog && node.status.durable > (record.facts.restoredIndex ?? 0))
+    const { record } = this.#context;
+    const durable = this.#node?.status.durable ?? 0;
+    if (this.#log !== undefined && !record.facts.hasLog && durable > (record.facts.restoredIndex ?? 0))
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 
   async #describe(theirs: Storages, from: NodeId): Promise<Description<Program>> {
-    const { node, record } = this.#context;
+    const node = this.#node;
+    const { record } = this.#context;
     const { hasIdentity, readmitsLearners, release } = this.#options;
-    if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
+    if (readmitsLearners === true && node !== undefined) await this.#readmit(node, from, theirs[from]);
     // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
     if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
     if (!this.#confirmed.has(from)) this.#wake.abort();
+    if (node === undefined) return { storages: this.#storages, release };
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
@@ -302,8 +318,8 @@ export class Roster<Program> {
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
-  async #readmit(member: NodeId, storage: number | undefined): Promise<void> {
-    const { node, record } = this.#context;
+  async #readmit(node: ClusterContext["node"], member: NodeId, storage: number | undefined): Promise<void> {
+    const { record } = this.#context;
     const isLearner = () => node.isLeader && (node.roles(member) & MemberRole.LEARNER) !== 0;
     if (storage === undefined || storage <= UNNAMED_STORAGE) return;
     if (!provesLoss(record.facts.storages[member], storage, true) || !isLearner()) return;
@@ -314,9 +330,9 @@ export class Roster<Program> {
 
   /** Asks a peer to store this member's storage id. Resolves with the id that the peer knows for this member. */
   async #confirm(peer: NodeId): Promise<number | undefined> {
-    const { id, node, record } = this.#context;
+    const { id, record } = this.#context;
     if (this.#admission.isFounding()) return (await this.#request(peer, {}))?.storages[id];
-    if (!this.#options.joins && node.status.lastIndex === 0) {
+    if (!this.#options.joins && this.#node?.status.lastIndex === 0) {
       // A cluster that does not list this member must not store its id: it may join later, with another directory.
       const found = await this.#request(peer, {});
       const isAccepted = found && (await this.#isListedBy(peer, found)) && this.#hasListOf(peer, found);
@@ -352,8 +368,9 @@ export class Roster<Program> {
    * @throws {RangeError} if only this member is empty, so that its list is the wrong one
    */
   #hasListOf(peer: NodeId, { firstList, members }: Description<Program>): boolean {
-    const { id, node } = this.#context;
-    const message = compareLists({ id, list: firstListOf(node) }, { id: peer, list: firstList }, this.#isNew);
+    const { id } = this.#context;
+    const list = this.#node && firstListOf(this.#node);
+    const message = compareLists({ id, list }, { id: peer, list: firstList }, this.#isNew);
     if (message === undefined) return true;
     if (this.#isNew && members !== undefined) {
       this.#admission.refuse();

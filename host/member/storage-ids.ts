@@ -15,7 +15,7 @@ export type Storages = MemberFacts["storages"];
 export const UNNAMED_STORAGE = 1;
 const IDS_PER_MS = 1024;
 
-export function drawStorageId(runtime: MemberRuntime): number {
+export function drawStorageId(runtime: Pick<MemberRuntime, "random" | "timeOfDay">): number {
   return Math.max(UNNAMED_STORAGE + 1, Math.floor((runtime.timeOfDay() + runtime.random()) * IDS_PER_MS));
 }
 

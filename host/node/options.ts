@@ -143,6 +143,8 @@ export interface NodeNotice {
     | "log-superseded"
     /** Leader: a follower lost entries that it had acknowledged. The leader sends them again. */
     | "follower-regressed"
+    /** A new host of groups waits for the other hosts of its groups. */
+    | "members-missing"
     /** The disk hangs without an error, and the node is silent; or the disk works again. */
     | "disk-hangs"
     /** A method of the state machine returned a promise, which the node does not await. Reported once per method. */

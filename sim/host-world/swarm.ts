@@ -107,7 +107,9 @@ export function drawGroupSwarm(seed: number): Partial<HostSettings> {
   const drawn = drawNodeSwarm(seed);
   const faults = new Map(drawn.faults).set("scattered-rot", pick(ROT_FACTORS)).set("bit-rot", pick(ROT_FACTORS) / 3);
   const capacity = { ...HOST_CAPACITY, ...drawn.capacity, leaseDrift: 0 };
-  return { ...drawn, faults, capacity, nodes: pick(HOSTS_OF_GROUPS), groups: pick(GROUPS) };
+  const size = { nodes: pick(HOSTS_OF_GROUPS), groups: pick(GROUPS) };
+  if (random.oneIn(2)) faults.set("empty-volume", pick([3, 10]));
+  return { ...drawn, ...size, faults, capacity };
 }
 
 export function drawNodeSwarm(seed: number): Partial<HostSettings> {

@@ -1,7 +1,7 @@
 /**
  * A world of group hosts: production GroupHosts (host/groups/) with their shared logs, on simulated disks. Some groups are busy, and
  * some are idle. Data rots on any number of hosts while one copy remains (rot.ts). Nothing that was acknowledged may be lost, and all
- * groups must come back under the same ids. An operator moves hosts and recovers groups (operator.ts).
+ * groups must come back under the same ids. An operator moves hosts, forgets to mount their volumes, and recovers groups (operator.ts).
  */
 
 import type { CoreModule } from "../../../host/core/module.js";
@@ -37,6 +37,7 @@ export class GroupWorld extends World implements OperatedWorld {
     replaceAny: () => undefined,
     meetDisaster: async () => this.#tasks.recover(this.#drawGroup()),
     move: () => this.#tasks.move(),
+    emptyVolume: () => this.#tasks.emptyVolume(),
   };
   readonly #tasks = new GroupOperator(this);
   #burst: { readonly at: number; readonly rot: RotBurst; readonly ended: readonly SimulatedGroupHost[] } | undefined;
@@ -68,7 +69,10 @@ export class GroupWorld extends World implements OperatedWorld {
       members: this.hosts,
       isUnfit: ({ mayBeDamaged }) => mayBeDamaged,
       write: ({ id }) => this.#writeToAllGroups(id),
-      findException: () => (this.#tasks.task?.includes("recovery") ? "a group is being recovered" : undefined),
+      findException: (majority) => {
+        if (majority.some(({ facts }) => !facts.hasLog)) return "a new host waits for all its peers";
+        return this.#tasks.task?.includes("recovery") ? "a group is being recovered" : undefined;
+      },
     });
     if (!isWell) return undefined;
     this.calm();

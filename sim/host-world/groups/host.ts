@@ -8,6 +8,8 @@ import { isError } from "../../../host/base/realms.js";
 import { Header } from "../../../host/core/abi.js";
 import { GroupHost, type GroupNotice } from "../../../host/groups/host.js";
 import { GroupWal } from "../../../host/groups/wal/wal.js";
+import { type MemberFacts, NO_FACTS, parseFacts, ROSTER_FILE } from "../../../host/member/directory/record.js";
+import { LostDataError } from "../../../host/member/roster.js";
 import type { RaftNode } from "../../../host/node/raft-node.js";
 import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import type { EntryPosition } from "../../../host/traits/machine.js";
@@ -52,32 +54,56 @@ class RecordingTransport extends SimTransport {
   constructor(
     private readonly world: GroupContext,
     private readonly process: Incarnation,
+    private readonly isUnmounted: boolean,
   ) {
     super(world.network, process, () => undefined);
   }
 
   override send(to: number, bytes: Uint8Array): void {
     const group = new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.group, true);
-    if (this.process.alive && !isPacket(bytes)) this.world.records[group]?.sent(this.process.id, to, bytes);
+    const { alive, id } = this.process;
+    if (alive && !isPacket(bytes)) {
+      if (this.isUnmounted) this.world.violate("members", `host ${id} has lost its data, and takes part under its id`);
+      this.world.records[group]?.sent(id, to, bytes);
+    }
     super.send(to, bytes);
   }
 }
 
 export class SimulatedGroupHost extends Supervisor<GroupContext> implements ChaosTarget, HostOnDisk {
   readonly state = "member";
-  readonly volume: Volume;
+  volume: Volume;
   /** Whether the host's disk was damaged since it was last known to be whole. */
   mayBeDamaged = false;
   #process: Process | undefined;
+  #isUnmounted = false;
   readonly #placements = new Map<number, Placement>();
   /** The groups whose logs began with `joins`. */
   readonly #joined = new Set<number>();
 
   constructor(world: GroupContext, id: number) {
     super(world, id);
-    const { faults, queue } = world;
-    // No sync lies and no write strays: they lose data without a trace, and nobody replaces a host here.
-    this.volume = new GroupVolume({ node: id, queue, random: world.fork(), faults, mayDamage: () => false });
+    this.volume = this.#newVolume();
+  }
+
+  /** The durable facts of the host's roster. */
+  get facts(): MemberFacts {
+    const file = this.volume.names.get(`${DIRECTORY}/${ROSTER_FILE}`);
+    const isDurable = file !== undefined && this.volume.isIntact(`${DIRECTORY}/${ROSTER_FILE}`);
+    return parseFacts<MemberFacts>(isDurable ? new TextDecoder().decode(file.durable.bytes) : undefined) ?? NO_FACTS;
+  }
+
+  /** Restarts the host on an empty volume. Returns a function that restarts it on its own. */
+  unmount(): () => void {
+    const own = this.volume;
+    const restartOn = (volume: Volume) => {
+      this.end("kill");
+      this.spare();
+      this.volume = volume;
+      this.#isUnmounted = volume !== own;
+    };
+    restartOn(this.#newVolume());
+    return () => restartOn(own);
   }
 
   get running(): GroupHost<EntryPosition> | undefined {
@@ -135,6 +161,7 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
   look(): void {
     const process = this.#process;
     this.mayBeDamaged ||= this.volume.isDamaged;
+    if (this.#isUnmounted) return;
     if (process?.incarnation.alive !== true || process.started.size === this.world.records.length) return;
     for (const record of this.world.records) {
       const status = process.started.has(record.group) ? undefined : process.host.node(record.group)?.status;
@@ -142,6 +169,12 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
       process.started.add(record.group);
       record.started(status);
     }
+  }
+
+  #newVolume(): Volume {
+    const { faults, queue } = this.world;
+    // No sync lies and no write strays: they lose data without a trace, and nobody replaces a host here.
+    return new GroupVolume({ node: this.id, queue, random: this.world.fork(), faults, mayDamage: () => false });
   }
 
   #start(): Process {
@@ -168,7 +201,7 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
     const host = new GroupHost<EntryPosition>({
       cluster: 1n,
       id,
-      transport: new RecordingTransport(world, incarnation),
+      transport: new RecordingTransport(world, incarnation, this.#isUnmounted),
       wal,
       clock: incarnation.timers,
       runtime: incarnation,
@@ -234,7 +267,8 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
     const isLate = cause instanceof DamageError && this.mayBeDamaged && this.running === undefined;
     // A group that waits for a repair starts after its host is up, and any start may fail for lack of descriptors.
     const isStarting = group !== undefined && this.#process?.started.has(group) === false;
-    if (isLate) this.world.probe("damage met while starting");
+    if (this.#isUnmounted && cause instanceof LostDataError) this.world.probe("empty volumes refused");
+    else if (isLate) this.world.probe("damage met while starting");
     else if (isStarting && lacksDescriptor(error)) this.world.probe("starts that met an error of the disk");
     else if (!isSimulated(error)) this.world.violate("node failure", `host ${this.id}: ${describeError(error)}`);
     this.end("kill");

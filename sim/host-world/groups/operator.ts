@@ -14,6 +14,9 @@ const MAX_RETURN_MS = 4000;
 /** The ms after which no message of a recovered group's old members is in flight any more. */
 const DRAIN_MS = 6500;
 
+/** The ms for which a host runs on an empty volume, at most. */
+const MAX_UNMOUNTED_MS = 4000;
+
 type Node = RaftNode<EntryPosition>;
 
 export interface OperatedWorld extends GroupContext {
@@ -38,6 +41,18 @@ export class GroupOperator {
       for (const { group } of world.records)
         await this.#change(group, (leader) => leader.updateMember(host.id, { address }));
       world.probe("hosts of groups moved");
+    });
+  }
+
+  /** Restarts a host on an empty volume for a while, if all others know its own. It must take no part. */
+  emptyVolume(): void {
+    const { world } = this;
+    const host = world.hosts[world.random.below(world.hosts.length)] as SimulatedGroupHost;
+    if (!world.hosts.every(({ facts }) => host.id in facts.storages)) return;
+    this.#work("empty-volume", `the start of host ${host.id} on an empty volume`, async () => {
+      const mount = host.unmount();
+      await world.sleep(world.random.below(MAX_UNMOUNTED_MS));
+      mount();
     });
   }
 
@@ -95,7 +110,7 @@ export class GroupOperator {
     while (!condition()) await this.world.sleep(POLL_MS);
   }
 
-  #work(fault: "move" | "disaster", task: string, work: () => Promise<void>): void {
+  #work(fault: "move" | "disaster" | "empty-volume", task: string, work: () => Promise<void>): void {
     const { world } = this;
     if (this.task !== undefined || !world.isWhole()) return;
     world.faults.count(fault, () => task);

@@ -50,7 +50,7 @@ export const NETWORK_FAULTS = ["drop", "duplicate", "delay", "partition", "unhea
 export const OPERATOR_ACTIONS = ["snapshot", "transfer", "membership", "disaster"] as const;
 
 export const HOST_FAULTS = [...DISK_FAULTS, ...PROCESS_FAULTS, ...NETWORK_FAULTS, ...OPERATOR_ACTIONS] as const;
-/** Faults that only worlds of servers or replicas have, except for `move`. */
+/** Faults that only worlds of servers or replicas have, except for `move` and `empty-volume`. */
 export const SERVER_FAULTS = [
   /** A host name leads to a member of another cluster of the same name. */
   "misroute",

@@ -9,6 +9,15 @@ const FORMAT_1 = ["tests/host/groups/format-1.test.ts"];
 
 export const GROUP_MUTANTS: readonly HostMutant[] = [
   {
+    name: "emptied-host-takes-part",
+    rule: "A host on a new directory takes no part until its peers have confirmed it.",
+    file: "host/groups/roster.ts",
+    text: "    if (isNew) return;\n",
+    instead: "",
+    tests: ["tests/sim/host-world/groups.test.ts"],
+    title: "empty volume",
+  },
+  {
     name: "leader-stops-without-a-word",
     rule: "A leader that stops wakes its quiescent followers.",
     file: "host/node/engine.ts",

@@ -50,7 +50,7 @@ export interface HostPart {
 
 export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   readonly network = new MemoryNetwork();
-  readonly #disks: ReadonlyMap<number, FaultyDisk>;
+  readonly #disks: Map<number, FaultyDisk>;
   readonly notices: (GroupNotice & { readonly id: number })[] = [];
   /** Whether the groups have snapshot stores, and compare their states. */
   hasSnapshots = true;
@@ -138,6 +138,11 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     this.clock.release(ALARMS + id);
     await transport.stop();
     this.disk(id).crash(drawFrom(id));
+  }
+
+  /** Gives a stopped host an empty disk. */
+  loseDisk(id: number): void {
+    this.#disks.set(id, new FaultyDisk());
   }
 
   disk(id: number): FaultyDisk {

@@ -151,6 +151,7 @@ async function groups(start: Start): Promise<Running> {
     wal: new GroupWal({ directory: data }),
     capacity: { ...timesOf(start), quiesceRounds: 0 },
     onNotice: ({ kind }) => report(kind),
+    onFailure: (_, { message }) => report(message),
     ...more,
   });
   await host.start();

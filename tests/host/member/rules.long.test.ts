@@ -13,7 +13,6 @@ const ALL = Object.keys(KINDS) as Kind[];
 /** The files that hold the cluster's identity. */
 const RECORDS = /^(node|replica|identity)\.json/;
 const ONE_BY_ONE = { groups: "recover refuses the shared log; the world of groups tests GroupHost.recover" };
-const NO_ROSTER = { groups: "an idle group sends nothing, so it keeps no roster of its members' directories" };
 
 beforeAll(() => boardMachine().then(() => undefined), 120_000);
 
@@ -75,7 +74,7 @@ rule(
   },
 );
 
-rule("a member that returns empty stays out", NO_ROSTER, async (site) => {
+rule("a member that returns empty stays out", {}, async (site) => {
   await site.found(1, 2, 3);
   await site.stop(3);
   await site.onLeader((leader) => leader.write(11));
@@ -105,7 +104,7 @@ rule(
 
 rule(
   "a new cluster waits for all listed members",
-  { ...NO_ROSTER, "board member": "a silent peer is taken for a board, which keeps no roster" },
+  { "board member": "a silent peer is taken for a board, which keeps no roster" },
   async (site) => {
     await site.place(1, 2, 3);
     await site.launch(1, 2);
@@ -232,7 +231,7 @@ for (const hasSnapshot of [false, true]) {
 
 rule(
   "a founder that returns empty, with a list of itself alone, stays out",
-  { ...NO_ROSTER, "board member": "its hellos decide who is heard" },
+  { "board member": "its hellos decide who is heard" },
   async (site) => {
     await site.found(1, 2, 3);
     await site.stop(1);

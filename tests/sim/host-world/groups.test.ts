@@ -59,6 +59,13 @@ longTest("hosts move, and recovered groups keep their old members out", async ()
   expect([...missing]).toEqual([]);
 });
 
+test("a host on an empty volume takes no part", async () => {
+  const faults = parseHostFaults("empty-volume:20,kill,partition");
+  const { detail, probes } = await runHostWorld({ ...WORLD, faults, seed: 1 });
+  expect(detail).toBeNull();
+  expect(probes["empty volumes refused"]).toBeGreaterThan(0);
+});
+
 test("a trace repeats a run", async () => {
   const { result, trace } = await recordHostRun({ ...WORLD, steps: 3000, seed: 1 });
   const replayed = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
