@@ -15,6 +15,7 @@ import {
   type TransactionKind,
   type Undo,
 } from "./machine.js";
+import type { Pin } from "./pin.js";
 import { type SqliteDatabase, selectNumber } from "./sqlite/driver.js";
 import { type Columns, columnsOf } from "./sqlite/schema/columns.js";
 import { isStoreFailure } from "./store-errors.js";
@@ -45,6 +46,7 @@ export interface Isolation<Store> {
   announce(store: Store, kind: TransactionKind, owner: StoreOwner<Store>): void;
   batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
   undoCommand(store: Store): void;
+  pin(store: Store, pin: Pin): void;
   read(store: Store, query: () => unknown): Promise<unknown>;
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
@@ -212,6 +214,7 @@ function isolationOf<Store>(hooks: Isolation<Store> | undefined, current: () => 
   return {
     batch: (apply) => hooks.batch(current(), apply),
     undoCommand: () => hooks.undoCommand(current()),
+    pin: (pin) => hooks.pin(current(), pin),
     read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
     markMalformed: () => hooks.markMalformed(current()),

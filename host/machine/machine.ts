@@ -5,6 +5,7 @@
 
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
+import type { Pin } from "./pin.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
 import type { Columns } from "./sqlite/schema/columns.js";
 import type { Migrations } from "./sqlite/schema/migration-list.js";
@@ -211,6 +212,7 @@ export interface StoreNotice {
     | "state-too-large"
     | "store-replaced"
     | "stray-write"
+    | "unpinned-sql"
     | "vacuum-skipped";
   readonly message: string;
 }
@@ -280,6 +282,8 @@ export interface CommandIsolation {
   batch<Result>(apply: () => Promise<Result>): Promise<Result>;
   /** Undoes the running command, so that its transaction stores nothing but its index. */
   undoCommand(): void;
+  /** Gives SQL the clock and the randomness of the running handler, until its transaction ends. */
+  pin(pin: Pin): void;
   /** Runs a query, which cannot write. */
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */

@@ -64,6 +64,12 @@ export function markStoreError<Thrown>(error: Thrown): Thrown {
   return error;
 }
 
+/** Records that an error is the command's own, whatever its code says, and returns it. */
+export function markCommandError<Thrown extends object>(error: Thrown): Thrown {
+  origins.set(error, "caller");
+  return error;
+}
+
 /**
  * Records that a handler's error is no failure of the store, if its code may come from the command's input.
  * @param input in CBOR, which has each text in one piece
@@ -74,7 +80,7 @@ export function markIfFromInput(error: unknown, input: Uint8Array): void {
   const isInInput = (field: unknown) => typeof field !== "string" || text.includes(field);
   const fields = ({ code, message, syscall }: CodedError) =>
     isOfClosedConnection(error) ? [message] : [code, syscall];
-  if (attempt(error, (value) => fields(value).every(isInInput))) origins.set(error, "caller");
+  if (attempt(error, (value) => fields(value).every(isInInput))) markCommandError(error);
 }
 
 /** Whether an error is SQLite's, by its code alone. The checksums of outcomes depend on this. */

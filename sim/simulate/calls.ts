@@ -1,7 +1,8 @@
 /** A call of a command or a query, as solo runs and cluster runs both have it. */
 
 import { copyData } from "../../host/machine/codec.js";
-import { Pin } from "../../host/machine/pin.js";
+import type { CommandContext } from "../../host/machine/machine.js";
+import { Pin, type RandomSource } from "../../host/machine/pin.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 
@@ -68,14 +69,24 @@ export function lazyRandom(seed: number, onFirstDraw?: () => void): () => number
   };
 }
 
-/** Makes `context.uuid` for a call. Like its random numbers, the ids follow from the call's seed alone. */
-export function lazyUuid(seed: number, onFirstDraw?: () => void): () => string {
-  let pin: Pin | undefined;
-  return () => {
-    if (pin === undefined) onFirstDraw?.();
-    pin ??= new Pin("simulate", { index: 0, seedLow: seed, seedHigh: 0, time: 0 });
-    return pin.uuid("context.uuid");
-  };
+/** The pin of a command, of `initial` or of a migration. It depends on no cluster, so that solo runs can repeat it. */
+export class SimulatedPin extends Pin {
+  constructor(
+    { index, now, seed }: { readonly index: number; readonly now: number; readonly seed: number },
+    private readonly onDraw?: () => void,
+  ) {
+    super("simulate", { index, seedLow: seed, seedHigh: 0, time: now });
+  }
+
+  override bytes(source: RandomSource, length: number): Uint8Array {
+    this.onDraw?.();
+    return super.bytes(source, length);
+  }
+}
+
+/** The context of a command. `random` is apart from the pin, as in a replica. */
+export function contextWith(pin: Pin, index: number, now: number, random: () => number): CommandContext {
+  return { index, now, random, uuid: () => pin.uuid("context.uuid") };
 }
 
 export function resultOf(outcome: Outcome): unknown {

@@ -172,6 +172,13 @@ it.each([
   expect(compiled).toEqual({ repeated: caches ? 0 : 100, evicted: 1, long: 1 });
 });
 
+it.each([
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
+  { driver: "bun:sqlite", program: RUNTIMES.Bun },
+])("$driver: SQL's clock and randomness follow the log", async ({ driver, program }) => {
+  expect(await run(projectWithPrograms(), program, ["sqlite-functions.mjs", driver])).toBe("passed");
+});
+
 it("node:sqlite: no cached statement escapes an authorizer, a function or a session", async () => {
   expect(await run(projectWithPrograms(), RUNTIMES["Node 24"], ["sqlite-settings.mjs"])).toBe("passed");
 });

@@ -7,8 +7,10 @@ import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
 import { closeNow, exposeScriptErrors } from "./bun.js";
 import { refuseClosedCall } from "./closed-calls.js";
-import { type Executable, INDEX_TABLE, type SqliteDatabase, type Statement } from "./driver.js";
+import { type Executable, INDEX_TABLE, type Queryable, type SqliteDatabase, type Statement } from "./driver.js";
 import { otherWriterError } from "./failures.js";
+import { Overrides } from "./functions/overrides.js";
+import { PinnedSql } from "./functions/pinned-sql.js";
 import { lateStatements, strayWriteNotice } from "./late-statements.js";
 import { BEGIN, COMMIT, KEYWORD, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { observeOpening } from "./opening.js";
@@ -34,7 +36,7 @@ export class Connection<Database extends SqliteDatabase> {
   readonly raw: Executable;
   /** The running transaction or query. Undefined between them, when a program may use a connection that it kept. */
   scope: Scope | undefined;
-  /** Whether SQL reaches the driver unchanged, as in 0.2.0. */
+  /** Whether SQL reaches the driver unchanged. See `TransactionKind`. */
   isVerbatim = false;
   /** The number of the application's calls on this connection. */
   calls = 0;
@@ -48,6 +50,8 @@ export class Connection<Database extends SqliteDatabase> {
   directory = "";
   /** The applied index that this connection found at first, or wrote last. A higher one is another process's. */
   ownIndex = Number.POSITIVE_INFINITY;
+  /** Set for the connection of commands. */
+  pinned: PinnedSql | undefined;
   readonly #prepared = new Map<string, Statement>();
   /** Recent SQL that has no keyword of transactions, so {@link nest} leaves it alone. */
   readonly #admitted = new Map<string, Sql>();
@@ -140,6 +144,14 @@ export class Connection<Database extends SqliteDatabase> {
     this.#watchSettings();
   }
 
+  /** Lets the SQL of handlers follow a pin. See {@link Overrides} for the parameters. */
+  allowPins(pinsDates: boolean, plain: Queryable | undefined): void {
+    const overrides = new Overrides(this.db, pinsDates, plain);
+    this.pinned = new PinnedSql(this.db, this.raw, overrides, (message) =>
+      this.#report({ kind: "unpinned-sql", message }),
+    );
+  }
+
   /** Stops caching statements until the transaction or the query has ended. */
   suspendCache(): void {
     this.#cache?.suspend();
@@ -192,6 +204,7 @@ export class Connection<Database extends SqliteDatabase> {
    * @throws if another process has applied entries, which would then be applied twice
    */
   begin(): void {
+    this.pinned?.settle();
     this.run("BEGIN IMMEDIATE");
     const stored = Number(Object(this.#statementOf(READ_INDEX).get()).entry ?? 0);
     if (stored <= Math.max(0, this.ownIndex)) return;
@@ -222,6 +235,7 @@ export class Connection<Database extends SqliteDatabase> {
     // A statement of `node:sqlite` holds its connection from native code, so the garbage collector frees no such cycle.
     this.#prepared.clear();
     this.#cache = undefined;
+    this.pinned?.overrides.close();
     try {
       closeNow(this.db);
     } finally {
@@ -304,9 +318,9 @@ export class Connection<Database extends SqliteDatabase> {
   #exec(text: string, exec: (text: string) => unknown): unknown {
     if (!this.#isWriting) return this.#runScript(text, exec);
     const sql = this.#admit(text);
-    return this.#guard(sql, () =>
-      exec(sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`)),
-    );
+    const script = sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
+    const { pinned } = this;
+    return this.#guardScript(sql, () => (sql.isStructural && pinned ? pinned.runScript(script, exec) : exec(script)));
   }
 
   /** Runs a script. Outside of a transaction, each of its statements is checked by itself. */
@@ -318,9 +332,16 @@ export class Connection<Database extends SqliteDatabase> {
     return result;
   }
 
-  /** Runs a call of the application that executes SQL. */
+  /** Runs a call of the application that executes one statement. */
   #guard<Result>(sql: Sql, call: () => Result): Result {
+    const { pinned } = this;
+    return this.#guardScript(sql, sql.isStructural && pinned ? () => pinned.runStatement(sql.text, call) : call);
+  }
+
+  /** Runs a call of the application that executes SQL. */
+  #guardScript<Result>(sql: Sql, call: () => Result): Result {
     if (this.#isClosed) this.#refuse();
+    this.pinned?.note(sql);
     if (this.scope === undefined && this.#notice !== undefined) this.#report(strayWriteNotice(sql.text));
     if (sql.isStructural && MENTIONS_STATISTICS.test(sql.text)) {
       this.#hasAnalyzed = true;
@@ -357,6 +378,7 @@ export class Connection<Database extends SqliteDatabase> {
 
   #trackIterator(iterator: IterableIterator<unknown>, sql: Sql): IterableIterator<unknown> {
     const next = iterator.next.bind(iterator);
+    this.pinned?.note(sql);
     if (this.#isWriting) Reflect.set(iterator, "next", () => this.#guard(sql, next));
     this.#iterators.push(iterator);
     return iterator;

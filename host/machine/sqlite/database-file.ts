@@ -20,6 +20,8 @@ const IDLE_PER_COST = 100;
  * The pragmas of a connection. The log redoes what a power failure undoes. On macOS, a checkpoint needs a full sync.
  */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA journal_size_limit = ${16 << 20}`;
+/** The wait for a lock, if the driver has none. Even a program that only reads takes the write lock for a moment. */
+const BUSY_TIMEOUT_MS = 5000;
 /** SQLite's name for a private database that stays in the page cache. Unlike ":memory:", the application cannot create a file with it. */
 const NO_FILE = "";
 
@@ -48,10 +50,11 @@ export class DatabaseFile<Database extends SqliteDatabase> {
 
   static async open<Database extends SqliteDatabase>(
     path: string,
-    connect: (file: string) => Database,
+    openDatabase: (file: string) => Database,
     isChecked: boolean,
     notice: (notice: StoreNotice) => void = () => undefined,
   ): Promise<DatabaseFile<Database>> {
+    const connect = (file: string) => waitingForLocks(openDatabase(file));
     const { size } = await stat(path).catch(() => ({ size: 0 }));
     let writer = new Connection(connect(path));
     let reader: Connection<Database> | undefined;
@@ -99,6 +102,11 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     } finally {
       first.close();
     }
+  }
+
+  /** Lets the SQL of handlers follow a pin. With `nativeDates`, SQLite keeps its own date functions. */
+  allowPins(nativeDates: boolean): void {
+    this.writer.allowPins(!nativeDates, this.reader?.raw);
   }
 
   /** Whether the database was there before the replica, and no entry has been applied to it. */
@@ -169,6 +177,11 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   #unpin(): void {
     if (--this.#pins === 0 && !this.#isClosed) this.reader?.reset();
   }
+}
+
+function waitingForLocks<Database extends SqliteDatabase>(db: Database): Database {
+  if (selectNumber(db, "PRAGMA busy_timeout") === 0) db.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
+  return db;
 }
 
 /** Creates the table of the applied index. A row with the index 0 marks a database that was there before. */

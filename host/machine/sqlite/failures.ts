@@ -1,15 +1,10 @@
 /** Tells the failures of this member from errors with the same code that all members share. */
 
-import { isStoreFailure, markStoreError, sqliteFailureOf } from "../store-errors.js";
-import { hasTable, type Queryable, selectNumber } from "./driver.js";
+import { markStoreError, sqliteFailureOf } from "../store-errors.js";
+import { type Queryable, selectNumber } from "./driver.js";
 
-const MAX_ROWID = 2n ** 63n - 1n;
 /** The `max_page_count` from which a database counts as unlimited: SQLite's lowest default. */
 const UNLIMITED_PAGES = 2 ** 30 - 1;
-
-export function isFatal(db: Queryable, error: unknown): boolean {
-  return isStoreFailure(error) && !(sqliteFailureOf(error) === "FULL" && hasRunOutOfRowids(db));
-}
 
 /**
  * Whether an error stops the member even if the command catches it. A command may expect to reach `max_page_count`.
@@ -17,7 +12,7 @@ export function isFatal(db: Queryable, error: unknown): boolean {
  */
 export function isFatalIfCaught(db: Queryable, error: unknown): boolean {
   const failure = sqliteFailureOf(markStoreError(error)) ?? "";
-  if (failure === "FULL") return isFatal(db, error) && selectNumber(db, "PRAGMA max_page_count") >= UNLIMITED_PAGES;
+  if (failure === "FULL") return selectNumber(db, "PRAGMA max_page_count") >= UNLIMITED_PAGES;
   return ["NOMEM", "IOERR", "CORRUPT", "NOTADB"].includes(failure);
 }
 
@@ -27,12 +22,4 @@ export function otherWriterError(directory: string, index: number): Error {
     `another process has applied the entries up to ${index} to the database in ${directory}. Nothing is lost. ` +
     "Make sure that only one member uses the directory, then start it again";
   return markStoreError(Object.assign(new Error(message), { code: "SQLITE_BUSY" }));
-}
-
-/** Whether a table with AUTOINCREMENT has used its highest id, which SQLite reports like a full disk. */
-function hasRunOutOfRowids(db: Queryable): boolean {
-  return (
-    hasTable(db, "sqlite_sequence") &&
-    selectNumber(db, `SELECT count(*) FROM sqlite_sequence WHERE seq = ${MAX_ROWID}`) > 0
-  );
 }

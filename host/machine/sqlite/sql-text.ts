@@ -41,6 +41,11 @@ export function outline(statement: string): string {
   return words.join(" ");
 }
 
+/** The words, quoted texts, dots and parentheses of a script, each with its position. */
+export function wordsOf(sql: string): { readonly word: string; readonly index: number }[] {
+  return [...sql.matchAll(TOKEN)].flatMap(({ 0: word, index }) => (/^[-/]/.test(word) ? [] : [{ word, index }]));
+}
+
 /** The words, quoted texts and symbols of a script. The stored digests of migrations depend on this result. */
 export function tokensOf(sql: string): string[] {
   return (sql.match(ANY_TOKEN) ?? []).filter((token) => !/^(\s|--|\/\*)/.test(token));

@@ -14,13 +14,14 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { expectObject, kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation, type StoreOwner } from "../durable-store.js";
-import { isMalformed, sqliteFailureOf } from "../store-errors.js";
+import { expectKnownFields } from "../machine.js";
+import { isMalformed, isStoreFailure, sqliteFailureOf } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectValue, storedIndexOf, UNFINISHED } from "./driver.js";
-import { isFatal } from "./failures.js";
 import {
   installNew,
   isWholeDatabase,
@@ -44,10 +45,17 @@ export type SqliteStore<Database> = Pick<
   "open" | "appliedIndex" | "transaction" | "snapshot" | "restore" | "close" | "isFatal"
 >;
 
+interface Opened<Database extends SqliteDatabase> {
+  readonly file: DatabaseFile<Database>;
+  readonly environment: DurableEnvironment;
+}
+
 /**
  * Provides the store functions of {@link defineDurableMachine} for a SQLite database. An SQL error fails only the
  * command that caused it. Commands keep running during a snapshot or digest.
  * @param connect opens the given file. Called for two connections, and again after a snapshot replaces the file
+ * @param options with `nativeDates`, SQLite keeps its own date functions. They are faster, but commands and migrations
+ * must then never give them 'now'
  * @example
  * const jobs = defineDurableMachine({
  *   name: "jobs",
@@ -59,23 +67,17 @@ export type SqliteStore<Database> = Pick<
  */
 export function sqliteStore<Database extends SqliteDatabase>(
   connect: (file: string) => Database,
+  options: { readonly nativeDates?: boolean } = {},
 ): SqliteStore<Database> {
-  type Opened = { readonly file: DatabaseFile<Database>; readonly environment: DurableEnvironment };
-  const opened = new WeakMap<Database, Opened>();
+  const nativeDates = checkOptions(options);
+  const opened = new WeakMap<Database, Opened<Database>>();
   const keptAside = new WeakSet<Database>();
   const owners = new WeakMap<Database, StoreOwner<Database>>();
   let release = "";
-  const fileOf = (db: Database) => (opened.get(db) as Opened).file;
+  const fileOf = (db: Database) => (opened.get(db) as Opened<Database>).file;
   const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean): Promise<Database> => {
-    const file =
-      environment.isTransient === true
-        ? DatabaseFile.inMemory(path, connect)
-        : await DatabaseFile.open(path, connect, isChecked, (notice) => environment.notice?.(notice));
-    if (storedIndexOf(file.writer.raw) === UNFINISHED) {
-      await file.close();
-      await replacing(path, () => removeDatabase(path));
-      return openFile(path, environment, false);
-    }
+    const file = await openFinished(path, connect, environment, isChecked);
+    file.allowPins(nativeDates);
     opened.set(file.writer.db, { file, environment });
     release = `SQLite ${selectValue(file.writer.raw, "SELECT sqlite_version()")}`;
     return file.writer.db;
@@ -100,7 +102,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
 
     appliedIndex: storedIndexOf,
     transaction(db, index, apply) {
-      const { environment, file } = opened.get(db) as Opened;
+      const { environment, file } = opened.get(db) as Opened<Database>;
       const { kind } = file.transactions;
       if (!STEPWISE.has(kind)) return file.transactions.run(index, apply);
       const open = (path: string) => openFile(path, environment, false).then(fileOf);
@@ -109,10 +111,10 @@ export function sqliteStore<Database extends SqliteDatabase>(
       return runStepwise(target, { index, apply }, kind, environment.notice);
     },
     snapshot: (db, resume) => fileOf(db).snapshot(resume),
-    isFatal: (error, db) => isFatal(db, error),
+    isFatal: isStoreFailure,
 
     async restore(db, snapshot) {
-      const { environment, file } = opened.get(db) as Opened;
+      const { environment, file } = opened.get(db) as Opened<Database>;
       const { path } = file;
       await writeDurably(`${path}.new`, snapshot);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
@@ -134,7 +136,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
 
     async close(db) {
-      const { environment, file } = opened.get(db) as Opened;
+      const { environment, file } = opened.get(db) as Opened<Database>;
       await file.close();
       // A statement that the application has cached keeps a connection of `node:sqlite` in memory, but not the replica.
       Object.assign(environment, { notice: undefined });
@@ -148,6 +150,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       },
       batch: (db, apply) => fileOf(db).transactions.batch(apply),
       undoCommand: (db) => fileOf(db).transactions.undoCommand(),
+      pin: (db, pin) => fileOf(db).writer.pinned?.begin(pin),
       read: (db, query) => fileOf(db).writer.read(query),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
@@ -159,6 +162,32 @@ export function sqliteStore<Database extends SqliteDatabase>(
     },
   };
   return store;
+}
+
+/** Returns the option `nativeDates`. */
+function checkOptions(options: { readonly nativeDates?: unknown }): boolean {
+  expectObject("the options of sqliteStore", options);
+  expectKnownFields("the options of sqliteStore", options, ["nativeDates"]);
+  const { nativeDates = false } = options;
+  if (typeof nativeDates === "boolean") return nativeDates;
+  throw new TypeError(`nativeDates of sqliteStore is ${kindOf(nativeDates)}: give true or false`);
+}
+
+/** Opens a database, and empties it if it was still being filled. */
+async function openFinished<Database extends SqliteDatabase>(
+  path: string,
+  connect: (file: string) => Database,
+  environment: DurableEnvironment,
+  isChecked: boolean,
+): Promise<DatabaseFile<Database>> {
+  const file =
+    environment.isTransient === true
+      ? DatabaseFile.inMemory(path, connect)
+      : await DatabaseFile.open(path, connect, isChecked, (notice) => environment.notice?.(notice));
+  if (storedIndexOf(file.writer.raw) !== UNFINISHED) return file;
+  await file.close();
+  await replacing(path, () => removeDatabase(path));
+  return openFinished(path, connect, environment, false);
 }
 
 /**

@@ -1,10 +1,11 @@
 /** The rules for the code of one entry. It cannot leave the replica's transaction, or hide a failure of the disk. */
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
-import { ClosedConnectionError, isOfClosedDriver } from "../store-errors.js";
+import { ClosedConnectionError, isOfClosedDriver, sqliteFailureOf } from "../store-errors.js";
 import { watchClosedCalls } from "./closed-calls.js";
 import type { Connection } from "./connection.js";
 import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
+import { type FullError, fromObjection } from "./exhausted-ids.js";
 import { isFatalIfCaught } from "./failures.js";
 import { lateStatements } from "./late-statements.js";
 import { ROLLBACK } from "./nesting.js";
@@ -25,6 +26,8 @@ export class TransactionScope implements Scope {
   dropsTable = false;
   /** An error that the application has got, and may have caught, and that ends the entry all the same. */
   failure: unknown;
+  /** The last "database or disk is full" of a statement: in this run, or in the one that this run repeats. */
+  full: FullError | undefined;
   #hasBegun = false;
 
   /** @param hasLostEarlier asked when a statement has ended the transaction: whether earlier entries have gone with it */
@@ -54,6 +57,7 @@ export class TransactionScope implements Scope {
       await lateStatements(connection, applying !== undefined || this.#isMigration());
       connection.scope = undefined;
       connection.isVerbatim = false;
+      connection.pinned?.end();
       connection.closeIterators();
     }
     this.failure ??= findClosedCall(connection.directory);
@@ -81,7 +85,11 @@ export class TransactionScope implements Scope {
       return call();
     } catch (error) {
       hasThrown = true;
+      const exhaustion = this.full && fromObjection(error, this.full);
+      if (exhaustion !== undefined) throw exhaustion;
       if (isFatalIfCaught(this.connection.raw, error)) this.failure = error;
+      if (sqliteFailureOf(error) === "FULL")
+        this.full = { error: error as Error, hasEndedTransaction: !this.connection.isInTransaction };
       throw error;
     } finally {
       // At once, because a driver's own `transaction()` would commit its part outside of ours.

@@ -12,6 +12,7 @@
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import type { Connection } from "./connection.js";
 import { type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
+import { type FullError, withIdChecks } from "./exhausted-ids.js";
 import { migrate } from "./schema/migration.js";
 import { runningScripts, type Scripts } from "./schema/scripts.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
@@ -107,7 +108,7 @@ export class Transactions {
       connection.reset();
     } catch (error) {
       connection.reset();
-      if (!this.#endEarly()) throw error;
+      if (!this.#endEarly() && error !== this.#scope?.full?.error) throw error;
       return this.#repeat(step);
     }
     if (connection.hasSeenVacuum) this.vacuumIfDue();
@@ -130,11 +131,22 @@ export class Transactions {
     if (connection.hasSeenVacuum) this.vacuumIfDue();
   }
 
-  async #runAndCommit({ apply, index }: Step, kind: TransactionKind): Promise<void> {
+  async #runAndCommit(step: Step, kind: TransactionKind): Promise<void> {
+    try {
+      await this.#attempt(step, kind);
+    } catch (error) {
+      const full = this.#scope?.full;
+      if (full === undefined || error !== full.error) throw error;
+      await withIdChecks(this.connection.raw, full, () => this.#attempt(step, kind, full));
+    }
+  }
+
+  async #attempt({ apply, index }: Step, kind: TransactionKind, full?: FullError): Promise<void> {
     const { connection } = this;
     try {
       connection.begin();
       this.#scope = new TransactionScope(connection, index, kind);
+      this.#scope.full = full;
       await this.#scope.execute(apply);
       connection.run("COMMIT");
     } finally {

@@ -362,7 +362,8 @@ export class Versions {
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */
-  runPinned<Result>(_pin: Pin | undefined, call: () => Result): Result {
+  runPinned<Result>(pin: Pin | undefined, call: () => Result): Result {
+    if (pin !== undefined) this.#store.durability?.isolation?.pin(pin);
     return call();
   }
 

@@ -11,7 +11,7 @@ import {
 } from "../../../host/machine/machine.js";
 import { isSqliteError } from "../../../host/machine/store-errors.js";
 import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../../host/replica/state/outcome.js";
-import { type Arguments, type Call, copyValue, lazyRandom, lazyUuid, subjectOf } from "../calls.js";
+import { type Arguments, type Call, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, NO_STATE_BEFORE, Step } from "../checks/conditions.js";
 import { findStateDifference } from "../checks/difference.js";
@@ -22,6 +22,7 @@ import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shown
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, type Read, within } from "../environment/environment.js";
 import { invoke } from "../environment/invoke.js";
+import { isConnection, overrideFunctions } from "../environment/sqlite.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import type { Moment } from "../report.js";
@@ -125,11 +126,15 @@ export class ObservedMachine {
     const { calls, track } = this.run;
     const byName = <Handler>(handlers: object, wrap: (name: string) => Handler) =>
       Object.fromEntries(Object.keys(handlers).map((name) => [name, wrap(name)]));
-    const { due, previous } = code;
+    const { due, initial, migrate, previous } = code;
     this.#codes.set(code.version, code);
     return {
       ...code,
       previous: previous && this.#wrap(previous),
+      ...(initial && { initial: (state) => this.#setUp(state, 0, EPOCH, () => initial(state)) }),
+      ...(migrate && {
+        migrate: (state, from) => this.#setUp(state, code.version, this.#time, () => migrate(state, from)),
+      }),
       commands: byName(
         code.commands,
         (name) => (_: unknown, sealed: unknown, context: CommandContext) =>
@@ -158,6 +163,12 @@ export class ObservedMachine {
       }),
       openStore: (environment) => andThen(code.openStore(environment), (store) => this.#opened(store)),
     };
+  }
+
+  /** Runs `initial` or a migration with a pin that the model has too, in place of its entry's. */
+  #setUp<Result>(state: unknown, seed: number, now: number, setup: () => Result): Result {
+    if (isConnection(state)) overrideFunctions(state, new SimulatedPin({ index: 0, now, seed }));
+    return setup();
   }
 
   /** `context.now` of this member's last command. */
@@ -217,13 +228,10 @@ export class ObservedMachine {
     const { durability, state } = this.#store as StateStore;
     const { id, input } = unseal(sealed);
     const call = id === undefined ? calls.unplanned(code, name, input, given?.index) : calls.get(id);
-    const context = given && {
-      index: given.index,
-      now: given.now,
-      random: lazyRandom(call.seed),
-      uuid: lazyUuid(call.seed),
-    };
+    const pin = given && new SimulatedPin({ index: given.index, now: given.now, seed: call.seed });
+    const context = given && pin && contextWith(pin, given.index, given.now, lazyRandom(call.seed));
     const occasion = {
+      pin,
       member: this.process.id,
       caller: subjectOf(call),
       now: given?.now ?? this.#time,

@@ -4,6 +4,7 @@
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { Pin } from "../../../host/machine/pin.js";
 import { Random } from "../../base/random.js";
 import { captureOrigin, captureTrace } from "./frames.js";
 
@@ -30,6 +31,8 @@ export type ReadListener = (read: Read) => void;
 
 /** The clocks, randomness and settings that simulated code sees. Each method takes the name of the source it reads. */
 export interface Environment {
+  /** The clock and the randomness that all members share. Set for a command, `initial` and a migration. */
+  readonly pin?: Pin | undefined;
   timeOfDay(source: string): number;
   monotonicTime(source: string): number;
   /** Reads a random source. `convert` makes its value from a number in [0, 1), and from further draws. */
@@ -53,6 +56,7 @@ export interface Occasion {
   readonly caller: string;
   readonly now: number;
   readonly seed: number;
+  readonly pin?: Pin | undefined;
   readonly isTraced?: boolean;
   readonly onRead?: ReadListener | undefined;
 }
@@ -119,6 +123,10 @@ export class CallEnvironment implements Environment {
     private readonly variation: Variation,
     private readonly occasion: Occasion,
   ) {}
+
+  get pin(): Pin | undefined {
+    return this.occasion.pin;
+  }
 
   timeOfDay(source: string): number {
     const randomTime = (fraction: number) => RANDOM_DATES.from + fraction * RANDOM_DATES.span;

@@ -39,7 +39,7 @@ export function invoke(
   const third = machine.caller === undefined ? context : { ...context, caller: copyValue(caller) };
   const args: Parameters<Handler> = [state, copyValue(input), third];
   const db = isConnection(state) ? state : undefined;
-  if (db !== undefined) overrideFunctions(db);
+  if (db !== undefined) overrideFunctions(db, environment.pin);
   const resetRowOrder = db && setRowOrder(db, environment);
   return settle(
     () =>
@@ -56,6 +56,6 @@ export function invoke(
 
 /** Runs `initial` or `migrate`. Rows keep their usual order, because a migration that rebuilds a table copies it in that order. */
 export function invokeSetup<Result>(environment: Environment, state: unknown, setup: () => Result): Result {
-  if (isConnection(state)) overrideFunctions(state);
+  if (isConnection(state)) overrideFunctions(state, environment.pin);
   return unlessHanging("initial or migrate", within(environment, setup));
 }

@@ -1,8 +1,12 @@
 /**
  * Gives a connection to SQLite the environment of its member. SQLite reads the clock, the time zone and randomness in C, so its functions
- * are overridden on the connection. A second connection computes the original ones.
+ * are overridden on the connection.
  */
 
+import { randomFillSync } from "node:crypto";
+import type { Pin } from "../../../host/machine/pin.js";
+import { Overrides, type Surroundings } from "../../../host/machine/sqlite/functions/overrides.js";
+import { PinnedSql } from "../../../host/machine/sqlite/functions/pinned-sql.js";
 import { zoneOf } from "./dates.js";
 import { currentEnvironment, type Environment } from "./environment.js";
 import { withTieBreaker } from "./sql-ties.js";
@@ -21,65 +25,47 @@ export interface Connection {
   function(name: string, options: object, implementation: (...args: unknown[]) => unknown): unknown;
 }
 
-/** For each time function of SQLite, the positions of the arguments that are times. A missing one means now. */
-const TIME_FUNCTIONS = {
-  date: [0],
-  time: [0],
-  datetime: [0],
-  julianday: [0],
-  unixepoch: [0],
-  strftime: [1],
-  timediff: [0, 1],
-};
-const KEYWORDS = { current_date: "date", current_time: "time", current_timestamp: "datetime" };
 /** The last term of an `ORDER BY`, by the member's order of rows. The usual order of ties depends on the indexes. */
 const TIE_BREAKERS: Readonly<Record<string, string>> = { reversed: "_rowid_ DESC", "ascending ties": "_rowid_" };
 const ORDERED_QUERY = /\border\s+by\b/i;
 
-type Evaluate = (name: string, args: readonly unknown[]) => unknown;
+/** What SQL reads without a pin: the member's clock and randomness, and the standard offset of its zone. */
+const SURROUNDINGS: Surroundings = {
+  now: (source) => currentEnvironment()?.timeOfDay(`the clock in SQLite's ${source}`) ?? Date.now(),
+  bytes: (source, length) =>
+    currentEnvironment()?.random(`SQLite's ${source}`, (_, more) =>
+      new Uint8Array(length).map(() => more.below(256)),
+    ) ?? randomFillSync(new Uint8Array(length)),
+  zone(word) {
+    const environment = currentEnvironment();
+    const zone = environment && zoneOf(environment, `SQLite's '${word}'`);
+    return zone === undefined ? word : `${offsetAt(zone, 0) / (word === "utc" ? -1000 : 1000)} seconds`;
+  },
+};
 
 const overridden = new WeakSet<Connection>();
-/** For each driver, a function that evaluates SQLite's original functions on a second connection. */
-const evaluators = new WeakMap<object, Evaluate>();
 
 export function isConnection(store: unknown): store is Connection {
   const db = store as Partial<Connection> | undefined;
   return typeof db?.prepare === "function" && typeof db.exec === "function" && typeof db.function === "function";
 }
 
-/** Opens an empty database with the driver of a connection. */
-export function openInMemory(db: Connection): Connection {
-  return Reflect.construct(db.constructor, [":memory:"]) as Connection;
-}
-
-/** Overrides SQLite's functions of time and randomness on a connection, unless the user has. */
-export function overrideFunctions(db: Connection): void {
-  if (overridden.has(db)) return;
-  overridden.add(db);
-  varyTies(db);
-  // Otherwise defaults, indexes and triggers could not call them.
-  if (Number(db.prepare("PRAGMA trusted_schema").get()["trusted_schema"]) === 0) return;
-  const listed = db.prepare("SELECT name FROM pragma_function_list GROUP BY name HAVING min(builtin) = 1").all();
-  const original = evaluatorOf(db);
-  const override = (name: string, substitute: (environment: Environment, args: unknown[]) => unknown) => {
-    if (!listed.some((row) => row["name"] === name)) return;
-    db.function(name, { varargs: true, deterministic: name in TIME_FUNCTIONS }, (...args) => {
-      const environment = currentEnvironment();
-      return environment === undefined ? original(name, args) : substitute(environment, args);
-    });
-  };
-  for (const [name, times] of Object.entries(TIME_FUNCTIONS))
-    override(name, (environment, args) => original(name, resolveTimes(environment, `${name}()`, times, args)));
-  for (const [keyword, name] of Object.entries(KEYWORDS))
-    override(keyword, (environment) => original(name, resolveTimes(environment, keyword.toUpperCase(), [0], [])));
-  override("random", (environment) =>
-    environment.random("SQLite's random()", (_, more) => (BigInt(more.next() | 0) << 32n) | BigInt(more.next())),
-  );
-  override("randomblob", (environment, [length]) =>
-    environment.random("SQLite's randomblob()", (_, more) =>
-      Buffer.alloc(Math.max(1, Number(length))).map(() => more.below(256)),
-    ),
-  );
+/**
+ * Overrides SQLite's functions of time and randomness on a connection, unless the user has.
+ * @param pin that of the handler which is about to run. Only `sqliteStore` follows it
+ */
+export function overrideFunctions(db: Connection, pin: Pin | undefined): void {
+  const pinned = PinnedSql.of(db);
+  if (!overridden.has(db)) {
+    overridden.add(db);
+    varyTies(db);
+    const overrides = pinned?.overrides ?? new Overrides(db, false);
+    overrides.surroundings = SURROUNDINGS;
+    // A replica may have installed them without the date functions.
+    if (pinned?.overrides.pinsDates !== true) overrides.install(db);
+    pinned?.install();
+  }
+  if (pin !== undefined) pinned?.begin(pin);
 }
 
 /** Gives the statements that simulated code prepares the member's order of ties. */
@@ -140,33 +126,4 @@ function allRows(statement: Statement & { setReadBigInts?(isOn: boolean): void }
     statement.setReadBigInts?.(true);
     return statement.all();
   }
-}
-
-/** Replaces 'now' with the member's time, and 'localtime' and 'utc' with the standard offset of its zone. */
-function resolveTimes(environment: Environment, name: string, times: readonly number[], args: unknown[]): unknown[] {
-  const now = () => new Date(environment.timeOfDay(`the clock in SQLite's ${name}`)).toISOString();
-  return (args.length === times[0] ? [...args, "now"] : args).flatMap((arg, at) => {
-    const word = typeof arg === "string" ? arg.toLowerCase() : "";
-    if (times.includes(at) && word === "now") return [now()];
-    if (times.includes(at) && word.startsWith("subsec")) return [now(), word];
-    const zone = word === "localtime" || word === "utc" ? zoneOf(environment, `SQLite's '${word}'`) : undefined;
-    return [zone === undefined ? arg : `${offsetAt(zone, 0) / (word === "utc" ? -1000 : 1000)} seconds`];
-  });
-}
-
-function evaluatorOf(db: Connection): Evaluate {
-  const driver = db.constructor;
-  let plain: Connection | undefined;
-  const statements = new Map<string, Statement>();
-  const evaluate: Evaluate = (name, args) => {
-    plain ??= openInMemory(db);
-    // A driver would return a number to SQLite as a real, so integers become bigints.
-    const sql = `SELECT typeof(v) AS type, iif(typeof(v) = 'integer', '' || v, v) AS value
-                 FROM (SELECT "${name}"(${args.map(() => "?")}) AS v)`;
-    const statement = statements.get(sql) ?? plain.prepare(sql);
-    statements.set(sql, statement);
-    const { type, value } = statement.get(...args);
-    return type === "integer" ? BigInt(value as string) : value;
-  };
-  return evaluators.get(driver) ?? (evaluators.set(driver, evaluate).get(driver) as Evaluate);
 }

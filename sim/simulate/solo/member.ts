@@ -1,8 +1,9 @@
 /** One copy of a machine in a solo run: a store, and the code that runs on it. */
 
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
+import type { Pin } from "../../../host/machine/pin.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
-import { type Arguments, copyValue, lazyRandom, lazyUuid, subjectOf } from "../calls.js";
+import { type Arguments, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
 import { type Runner, runnerOf } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
@@ -26,7 +27,7 @@ export interface Effect {
   /** The step's result or error, as a copy that shares nothing with the state. */
   outcome: Outcome;
   readonly reads: readonly Read[];
-  /** Whether the step has called `context.random()` or `context.uuid()`. */
+  /** Whether the step has called `context.random()`, or drawn from its pin. */
   hasDrawn: boolean;
   finding: Finding | undefined;
 }
@@ -92,7 +93,12 @@ export class SoloMember {
 
   async start(): Promise<Effect> {
     const { code, store } = this;
-    const environment = this.#environment("initial()", EPOCH, 0);
+    const environment = this.#environment(
+      "initial()",
+      EPOCH,
+      0,
+      new SimulatedPin({ index: SETUP_INDEX, now: EPOCH, seed: 0 }),
+    );
     await store.open(code);
     await store.fill(SETUP_INDEX, code, (state) => invokeSetup(environment, state, () => code.initial?.(state)));
     return effectIn(environment);
@@ -100,7 +106,7 @@ export class SoloMember {
 
   async upgrade({ index, now }: Upgrade): Promise<Effect> {
     const { machine } = this.simulation;
-    const environment = this.#environment("migrate()", now, 0);
+    const environment = this.#environment("migrate()", now, 0, new SimulatedPin({ index, now, seed: 0 }));
     if (this.store.isDurable) await this.store.open(machine);
     for (const next of versionsOf(machine)) {
       const from = this.code.version;
@@ -126,14 +132,14 @@ export class SoloMember {
   call(call: SoloCall, given: Arguments): MaybePromise<Effect> {
     const { code, store } = this;
     const { index, kind, now, seed } = call;
-    const environment = this.#environment(subjectOf(call), now, seed);
-    const effect = effectIn(environment);
     const noteDraw = () => {
       effect.hasDrawn = true;
     };
-    const [random, uuid] = [lazyRandom(seed, noteDraw), lazyUuid(seed, noteDraw)];
+    const pin = kind === "command" ? new SimulatedPin(call, noteDraw) : undefined;
+    const environment = this.#environment(subjectOf(call), now, seed, pin);
+    const effect = effectIn(environment);
     const run = () => {
-      const context = kind === "command" ? { index, now, random, uuid } : undefined;
+      const context = pin && contextWith(pin, index, now, lazyRandom(seed, noteDraw));
       const ending = invoke(code, call, environment, store.state, given, context);
       if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
       effect.finding = returnsPromise(call);
@@ -181,13 +187,14 @@ export class SoloMember {
     }
   }
 
-  #environment(caller: string, now: number, seed: number): CallEnvironment {
+  #environment(caller: string, now: number, seed: number, pin: Pin | undefined): CallEnvironment {
     const member = ENVIRONMENTS[this.id] ?? this.id;
     return new CallEnvironment(this.simulation, {
       member,
       caller,
       now,
       seed,
+      pin,
       isTraced: this.isTraced,
       onRead: this.onRead,
     });

@@ -27,20 +27,37 @@ const notes = (note, more) =>
     commands: { note },
     ...more,
   });
-const running = (sql) => notes((db) => void db.exec(sql));
-const storing = (expression) => running(`INSERT INTO notes (value) VALUES (${expression})`);
+const storing = (expression, more) =>
+  notes((db) => void db.exec(`INSERT INTO notes (value) VALUES (${expression})`), more);
+/** A store of the application's own, whose SQL no replica can pin. */
+const OWN_STORE = {
+  open: () => new Database(":memory:"),
+  appliedIndex: () => 0,
+  transaction: (_db, _index, apply) => apply(),
+  snapshot: () => [],
+  restore: () => undefined,
+};
 
 mock.timers.enable();
 
 for (const [machine, message] of [
-  [storing("random()"), /reads SQLite's random\(\).*\n {2}at .*simulate\.mjs/s],
-  [storing("julianday('now') > julianday('2090-01-01')"), /reads the clock in SQLite's julianday\(\)/],
+  [
+    defineDurableMachine({
+      name: "notes",
+      ...OWN_STORE,
+      commands: { note: (db) => db.prepare("SELECT '' || random() AS v").get().v },
+    }),
+    /reads SQLite's random\(\).*\n {2}at .*simulate\.mjs/s,
+  ],
+  [
+    storing(
+      "julianday('now') > julianday('2090-01-01')",
+      sqliteStore((file) => new Database(file), { nativeDates: true }),
+    ),
+    /reads the clock in SQLite's julianday\(\).*state\.notes\[0\]\.value/s,
+  ],
   [storing("date(0, 'unixepoch', 'localtime')"), /reads the time zone in SQLite's 'localtime'/],
   [storing("(SELECT id FROM owners LIMIT 1)"), /reads the order of rows without ORDER BY/],
-  [
-    running("INSERT INTO visits DEFAULT VALUES"),
-    /reads the clock in SQLite's CURRENT_TIMESTAMP.*state\.visits\[0\]\.at/s,
-  ],
   [notes((db) => db.prepare("SELECT id FROM owners ORDER BY id > 0").get().id), /rows that tie in an ORDER BY/],
   [storing("missing"), /throws .*no such column: missing/],
   [storing("1, 2"), /throws .*2 values for 1 columns/],
@@ -54,6 +71,20 @@ for (const [machine, message] of [
 ]) {
   await assert.rejects(simulate(machine, options), { message });
 }
+
+// Commands, `initial` and migrations get equal values.
+const NATURAL =
+  "INSERT INTO visits DEFAULT VALUES; INSERT INTO notes (value) VALUES (hex(randomblob(8)) || datetime('now'))";
+const natural = (more) =>
+  notes((db) => void db.exec(NATURAL), {
+    initial: (db) => db.exec(`${SCHEMA} CREATE UNIQUE INDEX ids ON notes (value); ${NATURAL}`),
+    ...more,
+  });
+await simulate(natural(), options);
+await simulate(natural({ version: 2, previous: natural(), migrate: (db) => db.exec(NATURAL) }), {
+  ...options,
+  upgradeFrom: natural(),
+});
 
 const hidden = notes((db) => void db.prepare("INSERT INTO visits VALUES (?)").run(Date.now()));
 await assert.rejects(simulate(hidden, { ...options, view: () => "nothing" }), /reads Date\.now\(\).*The store holds/s);
@@ -108,7 +139,9 @@ const tagged = (tag) =>
   });
 await assert.rejects(simulate(tagged("room")), /"note" changes the result of query "rooms".*1 command, 1 query/s);
 await simulate(tagged("rooms"), { runs: 1, members: 1, faults: "none" });
-const visiting = notes((db) => void db.exec("INSERT INTO visits DEFAULT VALUES"), { strict: { except: ["visits"] } });
+const visiting = notes((db) => void db.prepare("INSERT INTO visits VALUES (?)").run(Date.now()), {
+  strict: { except: ["visits"] },
+});
 await simulate(visiting, { ...options, faults: "none" });
 // However the function uses its path, nothing is written to the project.
 const files = readdirSync(".");

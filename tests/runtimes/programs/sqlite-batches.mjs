@@ -11,7 +11,7 @@ const internal = (path) => import(`./node_modules/metalraft/dist/host/${path}.js
 const { encodeData } = await internal("machine/codec");
 const { Batches } = await internal("replica/state/batches");
 const { NEWEST_CLUSTER_VERSION } = await internal("replica/state/cluster-version");
-const { EntryKind, encodeEntry, setSession } = await internal("replica/state/entry");
+const { EntryKind, encodeClusterVersion, encodeEntry, setSession } = await internal("replica/state/entry");
 const { Interpreter } = await internal("replica/state/interpreter");
 
 const [driverName, firstSeed, seeds] = process.argv.slice(2);
@@ -187,7 +187,7 @@ async function play({ atomic, commands, schema }, lengths) {
 
 function logOf(commands) {
   const first = [
-    encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(NEWEST_CLUSTER_VERSION)),
+    encodeClusterVersion(NEWEST_CLUSTER_VERSION, "secret"),
     encodeEntry(EntryKind.ACTIVATE, encodeData({ version: 1, commands: ["run"] })),
     encodeEntry(EntryKind.REGISTER, encodeData(0)),
   ];

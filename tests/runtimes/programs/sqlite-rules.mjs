@@ -2,6 +2,8 @@
 
 // @ts-nocheck: it imports the built package
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { afterEach, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -180,10 +182,10 @@ test("no pragma outlasts a query", async () => {
   assert.deepEqual(await Promise.all(reads.map((sql) => commands.value(sql))), [1, 0, 0]);
 });
 
-test("atomic undoes a command that throws, and no other", async () => {
+test("a command that throws is undone, and no other", async () => {
   const later = async (db, sql) => exec(db, await sql);
   const unsendable = (db) => exec(db, "INSERT INTO orders VALUES (1)") ?? exec;
-  const machine = define({ atomic: true, commands: { exec, later, unsendable } });
+  const machine = define({ commands: { exec, later, unsendable } });
   const data = newDirectory();
   const replica = await start(machine, data);
   await identified(replica);
@@ -208,7 +210,7 @@ test("atomic without a new version counts as an edit", async () => {
   await replica.stop();
   rmSync(`${data}/machine`, { recursive: true });
   await assert.rejects(
-    start(define({ atomic: true }), data).then(({ queries }) => queries.count("orders")),
+    start(define({ atomic: false }), data).then(({ queries }) => queries.count("orders")),
     /another outcome/,
   );
 });
@@ -300,7 +302,7 @@ test("a rebuild in a command is refused before it deletes rows", async () => {
 });
 
 test("a command keeps nothing of a transaction that it has not committed", async () => {
-  const { commands, queries } = await start(shop);
+  const { commands, queries } = await start(define({ atomic: false }));
   await assert.rejects(commands.exec("INSERT INTO orders VALUES (1); BEGIN; DELETE FROM orders; typo; COMMIT"));
   assert.equal(await queries.count("orders"), 3);
 });
@@ -330,13 +332,33 @@ test("a connection may return the same statement from each prepare", async () =>
   assert.equal(await (await start(define({ ...store, commands: { often } }))).commands.often(), 1);
 });
 
-test("a table that has run out of ids stops no member", async () => {
-  const { commands, queries } = await start(shop);
-  await commands.exec(
-    `CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (${2n ** 63n - 1n})`,
-  );
-  await assert.rejects(commands.exec("INSERT INTO t VALUES (NULL)"), /full/);
-  assert.equal(await queries.count("t"), 1);
+test("a table that has run out of ids stops no member, and hides no full disk", async () => {
+  const replica = await start(shop);
+  const { commands, queries } = replica;
+  const highest = 2n ** 63n - 1n;
+  const runsOut = (sql) => assert.rejects(commands.exec(sql), /full: table t has used its highest id/, sql);
+  await commands.exec("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (NULL)");
+  await runsOut(`INSERT INTO t VALUES (${highest}); INSERT INTO t VALUES (5); INSERT INTO t VALUES (NULL)`);
+  await runsOut(`INSERT INTO t VALUES (${highest}), (NULL)`);
+  await runsOut(`UPDATE t SET id = ${highest}; INSERT INTO t VALUES (NULL)`);
+  await commands.exec(`INSERT INTO t VALUES (${highest}); DELETE FROM t WHERE id > 1`);
+  await Promise.all([commands.exec("INSERT INTO t VALUES (2)"), runsOut("INSERT INTO t VALUES (NULL)")]);
+  assert.equal(await queries.count("t"), 2);
+  const stopped = new Promise((resolve) => replica.on("error", resolve));
+  commands.exec(`PRAGMA max_page_count = 50; ${fill(1000)}`).catch(() => undefined);
+  assert.match((await stopped).message, /database or disk is full/);
+});
+
+test("a member waits while another program holds the write lock", async () => {
+  const data = newDirectory();
+  const { commands } = await start(shop, data);
+  const source = `const driver = await import(process.argv[1]);
+    new (driver.DatabaseSync ?? driver.default)(process.argv[2], { timeout: 5000 }).exec("BEGIN IMMEDIATE");
+    console.log("locked");
+    setTimeout(() => process.exit(), 200);`;
+  const holder = spawn(process.execPath, ["--input-type=module", "-e", source, process.argv[2], fileIn(data)]);
+  await once(holder.stdout, "data");
+  await commands.exec("INSERT INTO users VALUES (2, 'bob')");
 });
 
 test("a command can VACUUM", async () => {
@@ -497,7 +519,7 @@ test("statistics that one member may gather by itself are reported", async () =>
 
 test("an ANALYZE that is undone leaves no statistics in the connection", async () => {
   const plan = (db) => db.prepare("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1").get().detail;
-  const { commands } = await start(define({ atomic: true, initial: undefined, commands: { exec, plan } }));
+  const { commands } = await start(define({ initial: undefined, commands: { exec, plan } }));
   await commands.exec(`CREATE TABLE t (a, b); CREATE INDEX by_a ON t (a); CREATE INDEX by_b ON t (b); ANALYZE;
     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) INSERT INTO t SELECT i, 1 FROM n`);
   const calls = [commands.plan(), commands.exec("ANALYZE; typo").catch(() => undefined), commands.plan()];

@@ -8,6 +8,7 @@ import { isError } from "../../../base/realms.js";
 import { hashOf } from "../../equality.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { type Executable, hasTable, type Queryable, selectRows } from "../driver.js";
+import { PinnedSql } from "../functions/pinned-sql.js";
 import { tokensOf } from "../sql-text.js";
 import { REBUILD_HINT, requiresKeysOff } from "./foreign-keys.js";
 import { runningScripts } from "./scripts.js";
@@ -59,6 +60,7 @@ export function runMigrations(db: Executable, list: readonly Required<Migration>
         throw error;
       }
     };
+    PinnedSql.of(db)?.overrides.pin?.beginScript(at + 1);
     if (at >= fromVersion) scripts ? scripts.run({ number: at + 1, sql, exec }) : exec(sql);
     db.exec(`REPLACE INTO ${MIGRATIONS_TABLE} VALUES (${at + 1}, '${digest}')`);
   }

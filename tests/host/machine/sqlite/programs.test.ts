@@ -13,6 +13,10 @@ it("errors, migrations, readers and damage are handled as the manual says", asyn
   expect(await node("--test-reporter=tap", "sqlite-rules.mjs", SQLITE_DRIVER)).toMatch(/^# fail 0$/m);
 });
 
+it("SQL's clock and randomness follow the log, and the date functions are otherwise SQLite's", async () => {
+  expect(await node("sqlite-functions.mjs", SQLITE_DRIVER)).toBe("passed");
+});
+
 it("outcomes and rows do not depend on batches", async () => {
   expect(JSON.parse(await node("sqlite-batches.mjs", SQLITE_DRIVER, "1", "20")).shared).toBeGreaterThan(0);
 });

@@ -6,6 +6,7 @@ import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { decodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
 import { entryIn, SkipRules } from "../../../../host/replica/state/skip-rules.js";
 import { Skips } from "../../../../host/replica/state/skips.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
@@ -205,7 +206,7 @@ it.each(["log", "transfer"])("a store gets past the entry only after the rule is
   await expect(cluster.add(3, "last")).rejects.toMatchObject(SKIPPED);
 });
 
-it("release 0.6.0 would refuse the record and the snapshot with a rule, and none before", async () => {
+it("a release without rules would refuse the record and the snapshot with a rule, and none before", async () => {
   const cluster = new Shop(1);
   const faulty = cluster.release(FAULTY);
   const refusals = async () => {
@@ -214,6 +215,7 @@ it("release 0.6.0 would refuse the record and the snapshot with a rule, and none
     await snapshot.return?.();
     return [Math.max(...cluster.formats()) > FORMATS_OF_0_6.record, head.format > FORMATS_OF_0_6.snapshot];
   };
+  Object.assign(cluster.runtime, { maxClusterVersion: ClusterVersion.BUNDLES });
   await cluster.startAll(faulty, () => ({ skipValues: [`hang@${FAULTY}`, "add@1000.1"] }));
   expect(await refusals()).toEqual([false, false]);
   await cluster.stop(1);

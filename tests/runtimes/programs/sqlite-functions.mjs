@@ -1,0 +1,194 @@
+// @ts-nocheck: its packages are installed only for the test.
+/** SQL's clock and randomness in a replica, against SQLite's own functions. The argument names the driver. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+
+const driver = await import(process.argv[2]);
+const Database = driver.DatabaseSync ?? driver.Database ?? driver.default;
+const open = (file) => new Database(file);
+const native = open(":memory:");
+const data = mkdtempSync("functions-");
+
+const machineOf = (migrations, store = sqliteStore(open)) =>
+  defineDurableMachine({
+    name: "tasks",
+    ...store,
+    strict: true,
+    migrations,
+    commands: {
+      run: (db, [sql, ...values]) => void (values.length > 0 ? db.prepare(sql).run(...values) : db.exec(sql)),
+      read: (db, sql, { now }) => ({ ...db.prepare(sql).get(), now }),
+    },
+    queries: { exec: (db, sql) => void db.exec(sql), all: (db, sql) => db.prepare(sql).all().map(Object.values) },
+  });
+
+async function start(machine, options) {
+  const replica = await startReplica(machine, options);
+  const notices = [];
+  replica.on("notice", (notice) => notices.push(notice));
+  return { replica, notices, run: (...call) => replica.commands.run(call), all: (sql) => replica.queries.all(sql) };
+}
+
+const SCHEMA = `
+  CREATE TABLE tasks (id TEXT DEFAULT (hex(randomblob(16))) UNIQUE, made DEFAULT CURRENT_TIMESTAMP, ms DEFAULT (unixepoch('subsec')), due, lot);
+  CREATE INDEX by_day ON tasks (date(due));
+  CREATE TRIGGER draw AFTER INSERT ON tasks BEGIN UPDATE tasks SET lot = '' || random() WHERE rowid = new.rowid; END;
+  CREATE TABLE people (born CHECK (julianday(born) < julianday('now')));
+  CREATE TABLE "date" (at, month AS (strftime /* it's */ ('%m', at)) STORED, other);
+  CREATE INDEX late ON "date" (at) WHERE time(other) > '12';
+  CREATE TABLE loose (at);
+  INSERT INTO loose VALUES ('now');
+  INSERT INTO tasks DEFAULT VALUES`;
+const LIST = [SCHEMA, "INSERT INTO tasks DEFAULT VALUES; CREATE TABLE times (value)"];
+
+async function checkReplay() {
+  const begun = Date.now();
+  const first = await start(machineOf(LIST.slice(0, 1)), { data });
+  const clash = "INSERT OR ROLLBACK INTO tasks (id) SELECT id FROM tasks";
+  const sqlAt = (at) => (at === 5 ? clash : "INSERT INTO tasks (due) VALUES (datetime('now', '+1 day'))");
+  await Promise.allSettled(Array.from({ length: 9 }, (_, at) => first.run(sqlAt(at))));
+  await first.replica.stop();
+  const previous = machineOf(LIST.slice(0, 1));
+  const rowsAfterStart = async () => {
+    const { all, replica } = await start({ ...machineOf(LIST), previous }, { data });
+    return all("SELECT id, ms, lot, made, due FROM tasks").finally(() => replica.stop());
+  };
+  const rows = await rowsAfterStart();
+  rmSync(`${data}/machine`, { recursive: true });
+  assert.deepEqual(await rowsAfterStart(), rows);
+  assert.equal(new Set(rows.flatMap(([id, , lot]) => [id, lot])).size, 20);
+  for (const [, seconds] of rows)
+    assert.ok(seconds * 1000 >= begun - 1 && seconds * 1000 <= Date.now() + 1, `${seconds}`);
+}
+
+async function checkClock({ all, replica }) {
+  const calls = (now) => [
+    ...["date", "time", "datetime", "julianday", "unixepoch"].map((name) => `${name}(${now})`),
+    `strftime('%f %j', ${now})`,
+    `timediff(${now}, '2000-01-01')`,
+    `datetime(${now}, 'start of month', '+3 days')`,
+  ];
+  const short =
+    "CURRENT_DATE, CURRENT_TIME, CURRENT_TIMESTAMP, date(), strftime('%s'), time('SubSec'), date(x'6e6f77')";
+  const long = (now) =>
+    `date(${now}), time(${now}), datetime(${now}), date(${now}), strftime('%s', ${now}), time(${now}, 'subsec'), date(${now})`;
+  const { now, v } = await replica.commands.read(`SELECT json_array(${calls("'NOW'")}, ${short}) AS v`);
+  const time = `'${new Date(now).toISOString()}'`;
+  assert.equal(v, native.prepare(`SELECT json_array(${calls(time)}, ${long(time)}) AS v`).get().v);
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  const ask = async () => (await all("SELECT unixepoch('subsec') * 1000, hex(randomblob(8))"))[0];
+  const [one, other] = [await ask(), await ask()];
+  assert.ok(one[0] > now + 10 && one[1] !== other[1], "queries keep the real clock and randomness");
+  const sizes =
+    "SELECT json_array(typeof(random()), length(randomblob(-1)), length(randomblob('3x')), length(randomblob(70.9)), length(randomblob(NULL))) AS v";
+  assert.equal((await replica.commands.read(sizes)).v, native.prepare(sizes).get().v);
+}
+
+/** Bun's driver returns a whole number from a function as an integer. */
+const comparable = (rows) =>
+  "Bun" in globalThis ? rows.map((row) => row.map((text) => text.replace(/\.0$/, ""))) : rows;
+
+async function checkResults({ all, run }) {
+  const days = ["2024", "2023", "1900", "1969", "0099", "9999"].flatMap((year) =>
+    ["01-01", "02-28", "02-29", "02-30", "04-30", "04-31", "12-31", "13-01", "06-00"].map((day) => `${year}-${day}`),
+  );
+  const times = ["", " 00:00:00", "T23:59:59.999Z", " 23:59:59.9999", " 24:00:00", " 12:34", "T01:02:03+05:30", "\n"];
+  const others = [
+    "NULL",
+    "0",
+    "-1",
+    "1.5",
+    "86399",
+    "1709210096",
+    "253402300799",
+    "253402300800",
+    "'17'",
+    "x'00'",
+    "2460000.5",
+  ];
+  const values = [...days.flatMap((day) => times.map((time) => `'${day}${time}'`)), ...others];
+  const fill = `INSERT INTO times VALUES ${values.map((value) => `(${value})`)}`;
+  await run(fill);
+  native.exec(`CREATE TABLE times (value); ${fill}`);
+  const formats = [
+    "'%Y-%m'",
+    "'%d.%m.%Y %H:%M:%S'",
+    "'%s'",
+    "'%%Y'",
+    "'%W'",
+    "''",
+    "'constructor'",
+    "'%'",
+    "NULL",
+    "7",
+  ];
+  for (const start of [
+    "date(",
+    "time(",
+    "datetime(",
+    "julianday(",
+    "unixepoch(",
+    ...formats.map((each) => `strftime(${each}, `),
+  ]) {
+    for (const rest of ["", ", 'unixepoch'", ", 'auto'", ", '+1 month'", ", 'now'"]) {
+      const sql = `SELECT quote(${start}value${rest})), quote(value) FROM times`;
+      assert.deepEqual(comparable(await all(sql)), comparable(native.prepare(sql).all().map(Object.values)), sql);
+    }
+  }
+}
+
+async function checkStoredCalls({ replica, run }) {
+  const refuses = (...call) => assert.rejects(run(...call), /non-deterministic/, call[0]);
+  await refuses("INSERT INTO tasks (due) VALUES (?)", "NOW");
+  await refuses("UPDATE tasks SET due = trim(?)", " subsec ");
+  await refuses("INSERT INTO tasks (due) SELECT at FROM loose");
+  await refuses("INSERT INTO people VALUES ('1990-01-01')");
+  await refuses(`INSERT INTO "date" (at) VALUES ('now')`);
+  await refuses(`INSERT INTO "date" (other) VALUES ('now')`);
+  await refuses("CREATE INDEX of_loose ON loose (date(at))");
+  await refuses(
+    "CREATE TABLE copy (at); CREATE INDEX of_copy ON copy (date(at)); INSERT INTO copy SELECT at FROM loose",
+  );
+  // Neither a rollback nor a query's pragma takes the check away.
+  await assert.rejects(run("DROP INDEX by_day; INSERT INTO tasks (id) SELECT id FROM tasks"), /UNIQUE/);
+  await refuses("INSERT INTO tasks (due) VALUES ('now')");
+  await run("SAVEPOINT own; DROP INDEX by_day; ROLLBACK TO own");
+  await replica.queries.exec("PRAGMA temp_store = MEMORY");
+  await refuses("INSERT INTO tasks (due) VALUES ('now')");
+  await run(`INSERT INTO "date" (at) VALUES (date('now')); DROP INDEX by_day; INSERT INTO tasks (due) VALUES ('now')`);
+  await run("ALTER TABLE tasks DROP COLUMN due");
+}
+
+async function checkNotices() {
+  const untrusting = (file) => {
+    const db = open(file);
+    db.exec("PRAGMA trusted_schema = OFF");
+    return db;
+  };
+  for (const [store, expected] of [
+    [sqliteStore(open, { nativeDates: true }), /has 'now'.*nativeDates/],
+    [sqliteStore((file) => Object.assign(open(file), { function: undefined })), /has random\(.*no method function\(\)/],
+    [sqliteStore(untrusting), /has random\(.*trusted_schema/],
+  ]) {
+    const { notices, replica, run } = await start(machineOf(["CREATE TABLE t (v)"], store));
+    await run("INSERT INTO t VALUES (date('2030-01-01'))");
+    assert.deepEqual(notices, []);
+    for (const value of ["random()", "date('now')", "time('now')"]) await run(`INSERT INTO t VALUES (${value})`);
+    assert.deepEqual(
+      notices.map(({ kind }) => kind),
+      ["unpinned-sql"],
+    );
+    assert.match(notices[0].message, expected);
+    await replica.stop();
+  }
+}
+
+await checkReplay();
+const member = await start(machineOf(LIST));
+for (const check of [checkClock, checkResults, checkStoredCalls]) await check(member);
+await member.replica.stop();
+await checkNotices();
+rmSync(data, { recursive: true });
+console.log("passed");
