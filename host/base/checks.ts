@@ -38,6 +38,16 @@ export function expectText(what: string, value: unknown): asserts value is strin
     throw new TypeError(`${what} is ${kindOf(value)}: give a non-empty string`);
 }
 
+/**
+ * Checks the option `data`. A value of undefined is refused, because it usually comes from a variable that is not set.
+ * @param isNeeded whether the option must not be left out either
+ */
+export function checkDataOption(options: { readonly data?: string | null | undefined }, isNeeded = false): void {
+  if (options.data === undefined && (isNeeded || "data" in options))
+    throw new TypeError("data is undefined: give a directory, or data: null to lose everything at a stop");
+  if (options.data !== undefined && options.data !== null) expectText("data", options.data);
+}
+
 export function expectNumber(what: string, value: unknown): void {
   if (typeof value !== "number") throw new TypeError(`${what} is ${kindOf(value)}: give a number`);
 }

@@ -6,18 +6,30 @@ export function warn(code: string, message: string): void {
 }
 
 /**
- * Reports each option that is not among the known ones. Only a warning, because programs have always been free to pass more.
+ * Refuses an option that is not among the known ones. Constructors and starts use it: the option may be a misspelt
+ * `data` or `tls`.
  * @param hintFor may return a better hint than the list of options
+ * @throws {TypeError}
  */
-export function warnOfUnknownOptions(
+export function expectKnownOptions(
   subject: string,
   options: object | undefined,
   known: readonly string[],
   hintFor?: (name: string) => string | undefined,
 ): void {
-  for (const [name, value] of Object.entries(options ?? {})) {
-    if (value === undefined || known.includes(name)) continue;
-    const hint = hintFor?.(name) ?? `there are ${known.join(", ")}`;
-    warn("unknown-option", `${subject} has no option ${name}, and ignores it: ${hint}`);
-  }
+  const [name] = unknownOptions(options, known);
+  if (name === undefined) return;
+  throw new TypeError(`${subject} has no option ${name}: ${hintFor?.(name) ?? `there are ${known.join(", ")}`}`);
+}
+
+/** Reports each unknown option of a running node's method. A refusal would come late, and could leave the node running. */
+export function warnOfUnknownOptions(subject: string, options: object | undefined, known: readonly string[]): void {
+  for (const name of unknownOptions(options, known))
+    warn("unknown-option", `${subject} has no option ${name}, and ignores it: there are ${known.join(", ")}`);
+}
+
+function unknownOptions(options: object | undefined, known: readonly string[]): string[] {
+  return Object.entries(options ?? {}).flatMap(([name, value]) =>
+    value === undefined || known.includes(name) ? [] : [name],
+  );
 }

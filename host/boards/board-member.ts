@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { resolve } from "node:path";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
 import { sleep, succeeds } from "../base/runtime.js";
-import { warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions } from "../base/warning.js";
 import type { MemberInfo } from "../core/configuration.js";
 import type { ClusterContext } from "../member/context.js";
 import { BoardIdentityFile } from "../member/directory/identity-file.js";
@@ -426,7 +426,7 @@ export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
 ): Promise<BoardMember<M>> {
   if (machine?.program === undefined) throw new TypeError("boards run .wasm machines: give the result of loadMachine");
   expectObject("the options of startBoardMember", options);
-  warnOfUnknownOptions("startBoardMember", options, OPTIONS);
+  expectKnownOptions("startBoardMember", options, OPTIONS);
   expectNodeId("id", options.id);
   expectText("listen", options.listen);
   expectText("data", options.data);

@@ -8,7 +8,7 @@
 import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
 import { succeeds } from "../base/runtime.js";
-import { warn, warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions, warn, warnOfUnknownOptions } from "../base/warning.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
 import { LostDataError } from "../member/roster.js";
@@ -155,7 +155,7 @@ export class GroupHost<Result> {
     if (options.clock !== undefined) expectObject("clock", options.clock, TIMERS);
     expectFunction("onFailure", options.onFailure);
     expectFunction("onNotice", options.onNotice);
-    warnOfUnknownOptions("GroupHost", options, OPTIONS, capacityHint);
+    expectKnownOptions("GroupHost", options, OPTIONS, capacityHint);
     this.#options = options;
     this.#core = options.core ?? shippedCore();
     this.#instance = new GroupInstance(this.#core);
@@ -262,7 +262,7 @@ export class GroupHost<Result> {
   #recover(group: number, options: RecoverOptions): Promise<GroupRecovery> {
     this.#expectRunning();
     expectObject("the options object of a recovery", options);
-    warnOfUnknownOptions("recover", options, ["members", "snapshots", "dryRun"]);
+    expectKnownOptions("recover", options, ["members", "snapshots", "dryRun"]);
     const { id, wal } = this.#options;
     const log = wal.expectWritable();
     if (!log.has(group) && !log.isDamaged(group)) throw new RangeError(`this host has no log of group ${group}`);

@@ -12,7 +12,7 @@ import {
   expectWhole,
   kindOf,
 } from "../base/checks.js";
-import { warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions } from "../base/warning.js";
 import { MemberRole } from "../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
@@ -67,7 +67,7 @@ export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
   checkSnapshots(options);
   expectFields("capacity", options.capacity ?? {}, Object.keys(SERVER_CAPACITY));
   checkMembers(options);
-  warnOfUnknownOptions("RaftNode", options, OPTIONS, capacityHint);
+  expectKnownOptions("RaftNode", options, OPTIONS, capacityHint);
 }
 
 /** The hint for an unknown option that is a field of `capacity`. */
@@ -125,7 +125,7 @@ function checkMembers({ joins, members }: Pick<RaftNodeOptions<unknown>, "joins"
   }
   encodeConfiguration(members);
   for (const member of members)
-    warnOfUnknownOptions(`member ${member.id}`, member, ["id", "address", "roles", "priority"]);
+    expectKnownOptions(`member ${member.id}`, member, ["id", "address", "roles", "priority"]);
   if (joins === true) return;
   if (members.length === 0) {
     throw new RangeError(

@@ -53,7 +53,6 @@ export type ReplicaNoticeKind =
   | "credentials-refused"
   | "certificates-end"
   | "certificates-renewed"
-  | "no-data-directory"
   | "loopback-address"
   | "request-failed"
   | "authorize-failed"

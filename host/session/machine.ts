@@ -11,7 +11,7 @@
 import { FieldReader, FieldWriter } from "../base/bytes.js";
 import { expectObject, isBytes } from "../base/checks.js";
 import { concatenated, primed } from "../base/concatenated.js";
-import { warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions } from "../base/warning.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
 import { KeyTable } from "./key-table.js";
@@ -58,7 +58,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionResp
 
   /** @param limits the same on all nodes, because they influence the result of commands. */
   constructor(inner: InnerMachine<Result>, codec: ResultCodec<Result>, limits = SESSION_LIMITS) {
-    warnOfUnknownOptions("limits", limits, Object.keys(SESSION_LIMITS));
+    expectKnownOptions("limits", limits, Object.keys(SESSION_LIMITS));
     expectObject("the inner machine", inner, ["apply"]);
     expectObject("the codec of results", codec, ["encode", "decode"]);
     this.#inner = inner;

@@ -4,7 +4,7 @@
  * equal deadlines in the order in which they were armed.
  */
 
-import { warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions } from "../base/warning.js";
 import type { Timers } from "../traits/timer.js";
 
 /** The options of `ManualTimers`. */
@@ -46,7 +46,7 @@ export class ManualTimers implements Timers {
   #fired: ((kind: number) => void) | undefined;
 
   constructor(options: ManualTimersOptions = {}) {
-    warnOfUnknownOptions("ManualTimers", options, ["seed", "origin"]);
+    expectKnownOptions("ManualTimers", options, ["seed", "origin"]);
     this.#random = seededRandom(options.seed ?? 1);
     this.#now = options.origin ?? 0;
   }

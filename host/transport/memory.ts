@@ -8,7 +8,7 @@
  */
 
 import { runInNextTick } from "../base/next-tick.js";
-import { warnOfUnknownOptions } from "../base/warning.js";
+import { expectKnownOptions } from "../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../traits/transport.js";
 
 /** The limits of a `MemoryNetwork`, and when it delivers its messages. */
@@ -73,7 +73,7 @@ export class MemoryNetwork {
   #scheduled = false;
 
   constructor(options: MemoryNetworkOptions = {}) {
-    warnOfUnknownOptions("MemoryNetwork", options, ["maxMessages", "maxBytes", "schedule"]);
+    expectKnownOptions("MemoryNetwork", options, ["maxMessages", "maxBytes", "schedule"]);
     this.#maxMessages = options.maxMessages ?? DEFAULT_MAX_MESSAGES;
     this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
     // Not a microtask: nodes that answer each other must not starve timers and I/O.

@@ -19,15 +19,6 @@ export function checkWildcard({ address, id }: Member): KnownNotice | undefined 
   return { kind: "wrong-address", message };
 }
 
-export function noDataNotice(id: NodeId): KnownNotice {
-  return {
-    kind: "no-data-directory",
-    message:
-      `member ${id} has no data directory. At a restart it loses its log and its votes, and the cluster then refuses it: ` +
-      "set the option data",
-  };
-}
-
 /**
  * Warns if a member's own name is a loopback address, as on Debian and Ubuntu, so that no other machine reaches it.
  * @param peers the addresses of the other members

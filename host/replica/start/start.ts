@@ -1,10 +1,18 @@
 /** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
 
-import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
+import {
+  checkDataOption,
+  expectFunction,
+  expectNodeId,
+  expectObject,
+  expectText,
+  expectWhole,
+  kindOf,
+} from "../../base/checks.js";
 import { checkTimers, TICK_TIMERS } from "../../base/fake-timers.js";
 import { describeError } from "../../base/fs-errors.js";
 import { SHARED_CONTEXT } from "../../base/system.js";
-import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { PROCESS_RUNTIME, secureRandom } from "../../member/runtime.js";
@@ -49,8 +57,11 @@ import { describeRefusal } from "./other-members.js";
 export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
   readonly id?: NodeId | undefined;
-  /** The directory for the log and the snapshots; created if necessary. Without it, the replica lives in memory. */
-  readonly data?: string | undefined;
+  /**
+   * The directory for the log and the snapshots; created if necessary. With null, the replica lives in memory, as it
+   * does by default unless it uses TCP. A value of undefined is refused.
+   */
+  readonly data?: string | null | undefined;
   /**
    * The initial members, as "host:port" by id. Pass the same ids at every start; addresses may change. With neither
    * this option nor `join`, the replica runs alone.
@@ -99,6 +110,9 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   readonly onNotice?: ((notice: ReplicaNotice) => void) | undefined;
 }
 
+/** The options after their checks. */
+type CheckedOptions = ReplicaOptions<PemInput> & { readonly data?: string | undefined };
+
 /** The parts that connect a replica. */
 export type Connection = Pick<ReplicaParts, "transport" | "members" | "join" | "standalone" | "credentials"> & {
   /** Called when the replica has stopped, or has failed to start. */
@@ -109,7 +123,7 @@ export interface ConnectionRequest {
   readonly machine: Machine;
   readonly id: NodeId;
   readonly members: readonly Member[];
-  readonly options: ReplicaOptions<PemInput>;
+  readonly options: CheckedOptions;
   readonly record: ReplicaRecord;
   readonly events: Events;
 }
@@ -174,9 +188,9 @@ export async function startOn(platform: Platform, machine: Machine, given: Repli
   expectMachine("the first argument of startReplica", machine);
   checkOptions(given);
   // A spread would lose getters and inherited options.
-  const options: ReplicaOptions<PemInput> = {
+  const options: CheckedOptions = {
     ...Object.fromEntries(OPTIONS.map((name) => [name, Reflect.get(given, name)])),
-    data: given.data && (platform.locate?.(given.data) ?? given.data),
+    data: given.data ? (platform.locate?.(given.data) ?? given.data) : undefined,
     transport: given.transport?.bind(given),
   };
   const { data, development = false, id = 1, join } = options;
@@ -193,7 +207,7 @@ async function assemble(
   platform: Platform,
   program: Machine,
   members: Member[],
-  options: ReplicaOptions<PemInput>,
+  options: CheckedOptions,
 ): Promise<Replica> {
   const { data, id = 1, onNotice, stallTimeout = STALL_MS } = options;
   const events = new Events();
@@ -281,7 +295,7 @@ function bundleOf(
 function restoreOf(
   { prepareRestore }: Platform,
   machine: Machine,
-  { data, join, restore }: ReplicaOptions<PemInput>,
+  { data, join, restore }: CheckedOptions,
 ): ReplicaParts["restore"] {
   if (restore === undefined) return undefined;
   if (join !== undefined) throw new TypeError("restore creates a cluster, and join enters one: give only one of them");
@@ -321,11 +335,11 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
   if (id !== undefined) expectNodeId("id", id);
   else if (members !== undefined || join !== undefined)
     throw new TypeError("id is missing: a member of a cluster needs one");
-  for (const name of ["data", "bundle", "address", "listen", "restore"] as const)
+  for (const name of ["bundle", "address", "listen", "restore"] as const)
     if (options[name] !== undefined) expectText(name, options[name]);
   if (typeof join === "object" && join !== null) {
     expectNodeId("join.id", join.id);
-    warnOfUnknownOptions("join", join, ["id", "address"]);
+    expectKnownOptions("join", join, ["id", "address"]);
   } else if (join !== undefined) expectText("join", join);
   if (members !== undefined && join !== undefined) {
     throw new TypeError(
@@ -354,6 +368,8 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
   checkTimeout(options.timeout);
   checkSignal(options.signal);
   checkKeySettings(options.keys);
+  const hasAddress = (members ?? join ?? options.address) !== undefined;
+  checkDataOption(options, hasAddress && (options.network ?? options.transport) === undefined);
 }
 
 export function checkKeySettings(keys: KeySettings = {}): void {

@@ -15,7 +15,7 @@ import { TcpTransport } from "../../transport/tcp/tcp.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { clusterOf, DEFAULT_TIMEOUT } from "../parts.js";
-import { checkLoopback, checkWildcard, noDataNotice } from "./setting-checks.js";
+import { checkLoopback, checkWildcard } from "./setting-checks.js";
 import type { Connection, ConnectionRequest } from "./start.js";
 import { portTlsOf } from "./tls.js";
 
@@ -65,7 +65,6 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
   const running = new AbortController();
   portTls?.monitor(running.signal);
   const peers = given.filter((each) => each !== address);
-  if (peers.length > 0 && options.data === undefined) events.notice(noDataNotice(id));
   const names = new Names();
   // The start does not wait for name servers.
   void checkLoopback({ id, address, listen }, peers, names).then((notice) => {

@@ -12,7 +12,7 @@
 import { randomBytes } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { expectObject, kindOfSecret } from "../../base/checks.js";
-import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownOptions } from "../../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
 import { formatAddress, MAX_PORT, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
@@ -105,7 +105,7 @@ export class TcpTransport implements Transport {
     checkOptions(options);
     const { id, cluster, host, port, onNotice, random = Math.random, secret } = options;
     const limits = resolveLimits(options);
-    warnOfUnknownOptions("TcpTransport", options, [...OPTIONS, ...Object.keys(limits)]);
+    expectKnownOptions("TcpTransport", options, [...OPTIONS, ...Object.keys(limits)]);
     const tls = secret === undefined ? options.tls : new Credentials(certificateFrom(secret, id));
     const policy = tlsPolicyOf(tls, options.tlsMode);
     expectTls(options, policy, options.insecure);

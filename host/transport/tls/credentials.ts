@@ -11,7 +11,7 @@ import { fullPath } from "../../base/full-path.js";
 import { BUN_HINT, runsBefore } from "../../base/old-runtimes.js";
 import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
-import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownOptions } from "../../base/warning.js";
 import { TransportError } from "../../traits/transport.js";
 import { makeAuthority } from "./certificate.js";
 import { certificatesIn, hasOnlyIntermediates, isValidNow, keyIn, trustAnchors, withoutInvalid } from "./pem.js";
@@ -86,7 +86,7 @@ export class Credentials implements CredentialSource {
 
   /** @throws {TransportError} that names the file and what is wrong with it */
   constructor(options: CredentialsOptions<PemInput>) {
-    warnOfUnknownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
+    expectKnownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
     const { ca, cert, key, onNotice } = options;
     const given = {
       ca: pemOrPath("tls.ca", ca),

@@ -5,7 +5,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { runAfter } from "../../base/next-tick.js";
-import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownOptions } from "../../base/warning.js";
 import { Append, Header, MessageFormat, MessageKind } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 
@@ -109,7 +109,7 @@ export class BoardIdentity {
   #cancel: () => void = () => undefined;
 
   constructor(options: BoardIdentityOptions, peers: Peers) {
-    warnOfUnknownOptions("identity", options, ["node", "store", "runtime"]);
+    expectKnownOptions("identity", options, ["node", "store", "runtime"]);
     const { node, runtime = SYSTEM, store } = options;
     this.#node = node;
     this.#store = store;

@@ -1,7 +1,7 @@
 /** The UDP transport's options, with their limits and defaults, and its counters. */
 
 import { kindOfSecret } from "../../base/checks.js";
-import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownOptions } from "../../base/warning.js";
 import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { MAX_PORT } from "../address.js";
@@ -146,7 +146,7 @@ export function resolveUdpOptions({
     "identity",
     "onNotice",
   ];
-  warnOfUnknownOptions("UdpTransport", given, [...names, ...Object.keys(DEFAULTS)]);
+  expectKnownOptions("UdpTransport", given, [...names, ...Object.keys(DEFAULTS)]);
   const options = { ...DEFAULTS, ...given };
   const ranges = [
     ["id", 1, MAX_NODE_ID],

@@ -154,12 +154,20 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "member-ignores-options",
-    rule: "An unknown option is reported.",
+    rule: "An unknown option is refused.",
     file: "host/base/warning.ts",
     text: "known.includes(name)",
     instead: "known.length > 0",
     title: "a misspelt option",
     ...TABLE,
+  },
+  {
+    name: "member-runs-in-memory-unasked",
+    rule: "A value of undefined for data is refused.",
+    file: "host/base/checks.ts",
+    text: '(isNeeded || "data" in options)',
+    instead: "isNeeded",
+    tests: ["tests/host/replica/start/setting-checks.test.ts"],
   },
   {
     name: "member-hides-a-torn-tail",

@@ -2,7 +2,7 @@
 
 import { appendFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { WalStorage } from "../../../host/index.js";
 import { MemoryCluster } from "../../support/memory-cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
@@ -126,13 +126,9 @@ rule("every other kind and a plain node refuse its directory, and write nothing"
   expect(site.files(1)).toEqual(before);
 });
 
-rule("a misspelt option is reported", {}, async (site) => {
-  const messages: string[] = [];
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation((message) => void messages.push(String(message)));
-  onTestFinished(() => spy.mockRestore());
+rule("a misspelt option is refused", {}, async (site) => {
   await site.place(1);
-  await site.start(1, { more: { dataDir: "elsewhere" } }).catch((error) => messages.push(error.message));
-  expect(messages).toEqual([expect.stringContaining("dataDir")]);
+  await expect(site.start(1, { more: { dataDir: "elsewhere" } })).rejects.toThrow("dataDir");
 });
 
 rule("a torn tail is reported", {}, async (site) => {

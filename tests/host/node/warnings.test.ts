@@ -1,4 +1,4 @@
-/** A node's warnings. */
+/** A node's warnings, and the checks for unknown options. */
 
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import * as raft from "../../../host/index.js";
@@ -17,11 +17,14 @@ async function warningsOf(options: object): Promise<string[]> {
   return warnings;
 }
 
-it("an unknown option is a warning that names it", async () => {
-  expect(await warningsOf({ electionTimeout: 150, snapshotStore: {}, absent: undefined })).toEqual([
-    "RaftNode has no option electionTimeout, and ignores it: give it as capacity.electionTimeout",
-    expect.stringMatching(/no option snapshotStore.*snapshots/),
-  ]);
+it("an unknown option of a node is an error that names it", async () => {
+  await expect(warningsOf({ electionTimeout: 150 })).rejects.toThrow(
+    "RaftNode has no option electionTimeout: give it as capacity.electionTimeout",
+  );
+  await expect(warningsOf({ absent: undefined, snapshotStore: {} })).rejects.toThrow(
+    /no option snapshotStore.*snapshots/,
+  );
+  await expect(warningsOf({ members: [{ id: 1, witness: true }] })).rejects.toThrow("no option witness");
 });
 
 it("a notice is a warning unless it has a handler", async () => {
@@ -34,7 +37,7 @@ it("a notice is a warning unless it has a handler", async () => {
 });
 
 const directory = "never-opened";
-const PARTS: Record<string, (typo: object, node: Omit<raft.RaftNode<unknown>, "propose">) => unknown> = {
+const PARTS: Record<string, (typo: object) => unknown> = {
   WalStorage: (typo) => new raft.WalStorage({ directory, ...typo }),
   waiting: (typo) => new raft.WalStorage({ directory, waiting: typo }),
   GroupWal: (typo) => new raft.GroupWal({ directory, ...typo }),
@@ -44,6 +47,16 @@ const PARTS: Record<string, (typo: object, node: Omit<raft.RaftNode<unknown>, "p
   MemoryNetwork: (typo) => new raft.MemoryNetwork(typo),
   Credentials: (typo) => new raft.Credentials({ ca: directory, ...typo }),
   limits: (typo) => new raft.KvMachine({ ...raft.SESSION_LIMITS, ...typo }),
+  TcpTransport: (typo) => new raft.TcpTransport({ cluster: 1n, id: 1, host: "127.0.0.1", port: 0, ...typo }),
+  UdpTransport: (typo) => new raft.UdpTransport({ cluster: 1n, id: 1, host: "127.0.0.1", port: 0, ...typo }),
+  StoppedNode: (typo) => new raft.StoppedNode({ id: 1, directory, ...typo }),
+};
+
+it.each(Object.entries(PARTS))("%s refuses a misspelt option", (name, create) => {
+  expect(() => create({ tpyo: 1 })).toThrow(`${name} has no option tpyo`);
+});
+
+const METHODS: Record<string, (typo: object, node: Omit<raft.RaftNode<unknown>, "propose">) => unknown> = {
   request: (typo, node) => node.requests.request(2, 200, new Uint8Array(0), typo),
   reconfigure: (typo, node) => node.reconfigure([], typo),
   addMember: (typo, node) => node.addMember({ id: 2 }, typo),
@@ -56,13 +69,13 @@ const PARTS: Record<string, (typo: object, node: Omit<raft.RaftNode<unknown>, "p
   close: (typo, node) => node.close(typo),
 };
 
-it("each part warns once of a misspelt option, even if the call fails", async () => {
+it("each method of a node only warns of a misspelt option, even if the call fails", async () => {
   const { node } = await new MemoryCluster(1).start(1);
   await node.stop();
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  await Promise.allSettled(Object.values(PARTS).map(async (use) => use({ tpyo: 1 }, node)));
+  await Promise.allSettled(Object.values(METHODS).map(async (use) => use({ tpyo: 1 }, node)));
   const subjects = warn.mock.calls.map(([message]) => String(message).split(" has no option tpyo")[0]);
-  expect(subjects).toEqual(Object.keys(PARTS));
+  expect(subjects).toEqual(Object.keys(METHODS));
 });
 
 it("so does whileLeader", async () => {
@@ -72,10 +85,4 @@ it("so does whileLeader", async () => {
   const options = { signal: AbortSignal.abort(), tpyo: 1 };
   await replica.whileLeader(async () => undefined, options);
   expect(warn.mock.calls[0]?.[0]).toMatch(/^whileLeader has no option tpyo/);
-});
-
-it("so does a listed member", async () => {
-  expect(await warningsOf({ members: [{ id: 1, witness: true }] })).toEqual([
-    expect.stringContaining("no option witness"),
-  ]);
 });

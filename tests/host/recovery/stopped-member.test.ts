@@ -222,7 +222,7 @@ longTest("members that have got only a part of the recovered log elect no leader
       transport: () => transport,
       onNotice: () => undefined,
     };
-    const replica = await startReplica(journal, { ...options, data: id === 1 ? data : undefined });
+    const replica = await startReplica(journal, { ...options, data: id === 1 ? data : null });
     onTestFinished(() => replica.stop());
     return replica;
   };

@@ -24,7 +24,13 @@ async function startThree(claimOf: (id: number) => number, optionsOf: (id: numbe
       commands: { claim: (state) => (state.owner = claimOf(id)) },
       queries: { owner: ({ owner }) => owner },
     });
-    const replica = await startReplica(machine, { id, members, onNotice: () => undefined, ...optionsOf(id) });
+    const replica = await startReplica(machine, {
+      id,
+      members,
+      data: null,
+      onNotice: () => undefined,
+      ...optionsOf(id),
+    });
     onTestFinished(() => replica.stop());
     return replica;
   };

@@ -15,9 +15,9 @@ import { journal } from "../replica/machines.js";
 const directories = new WeakMap<object, string | undefined>();
 
 async function start(options: ReplicaOptions = {}) {
-  const replica = await startReplica(journal, { onNotice: () => undefined, ...options });
+  const replica = await startReplica(journal, { data: null, onNotice: () => undefined, ...options });
   onTestFinished(() => replica.stop());
-  directories.set(replica, options.data);
+  directories.set(replica, options.data ?? undefined);
   return replica;
 }
 

@@ -40,6 +40,8 @@ it("does not take a text for consent", () => {
 });
 
 it("a replica and a server refuse to start", async () => {
-  await expect(startReplica(machine, { address: "127.0.0.1:7001", listen: "0.0.0.0:7001" })).rejects.toThrow(REFUSAL);
+  await expect(
+    startReplica(machine, { data: null, address: "127.0.0.1:7001", listen: "0.0.0.0:7001" }),
+  ).rejects.toThrow(REFUSAL);
   await expect(startServer({ host: "0.0.0.0" })).rejects.toThrow(REFUSAL);
 });

@@ -33,7 +33,7 @@ beforeEach(() => {
 });
 
 async function start<State, C, Q>(machine: Machine<State, C, Q>, options: ReplicaOptions = {}) {
-  const replica = await startReplica(machine, { capacity, ...options });
+  const replica = await startReplica(machine, { capacity, data: null, ...options });
   onTestFinished(() => replica.stop());
   return replica;
 }

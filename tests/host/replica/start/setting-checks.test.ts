@@ -1,8 +1,9 @@
-/** The warnings about settings that cannot work in a cluster. */
+/** The checks of settings that cannot work in a cluster, or would lose its data. */
 
 import { expect, it, onTestFinished } from "vitest";
-import { defineMachine, type ReplicaNotice, startReplica } from "../../../../host/index.js";
+import { defineMachine, type ReplicaNotice, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { checkLoopback, checkWildcard } from "../../../../host/replica/start/setting-checks.js";
+import { startServer } from "../../../../host/server/index.js";
 import { freePorts } from "../../../support/processes/ports.js";
 
 const HOSTS: Record<string, string> = { debian: "127.0.1.1", local: "::1", near: "10.0.0.1", far: "10.0.0.2" };
@@ -23,12 +24,19 @@ it.each([
   expect((await checkLoopback({ id: 1, address, listen }, peers, names))?.message ?? "").toMatch(message);
 });
 
-it.each([1, 3])("a member without data warns only if it has peers: %i members", async (size) => {
+it.each<ReplicaOptions>([
+  { data: undefined },
+  { id: 1, members: { 1: "127.0.0.1:1", 2: "127.0.0.1:2" } },
+  { id: 2, join: "127.0.0.1:1" },
+  { address: "127.0.0.1:1" },
+])("a replica with the options %o needs data", async (options) => {
   const machine = defineMachine({ name: "m", initial: () => ({}), commands: { run() {} } });
-  const members = Object.fromEntries((await freePorts(size)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
-  const kinds: string[] = [];
-  await (await startReplica(machine, { id: 1, members, onNotice: ({ kind }) => kinds.push(kind) })).stop();
-  expect(kinds.includes("no-data-directory")).toBe(size > 1);
+  await expect(startReplica(machine, options)).rejects.toThrow("give a directory, or data: null");
+});
+
+it("a server refuses an unset data, and runs in memory with null", async () => {
+  await expect(startServer({ data: undefined as never })).rejects.toThrow("give a directory, or data: null");
+  await (await startServer({ data: null })).stop();
 });
 
 it.each([
@@ -43,10 +51,10 @@ it("a member that joins with a wildcard as its address is warned, and works on o
   const [seed, port] = await freePorts(2);
   const notices: string[] = [];
   const onNotice = ({ kind, message }: ReplicaNotice) => kind === "wrong-address" && notices.push(message);
-  const first = await startReplica(machine, { address: `127.0.0.1:${seed}`, onNotice });
+  const first = await startReplica(machine, { address: `127.0.0.1:${seed}`, data: null, onNotice });
   onTestFinished(() => first.stop());
   const addresses = { address: `0.0.0.0:${port}`, listen: `127.0.0.1:${port}`, join: first.address };
-  const second = await startReplica(machine, { id: 2, ...addresses, onNotice });
+  const second = await startReplica(machine, { id: 2, ...addresses, data: null, onNotice });
   onTestFinished(() => second.stop());
   expect(await second.commands.run()).toBe("done");
   expect(notices).toEqual([expect.stringContaining(`member 2 has the address 0.0.0.0:${port}, at which`)]);

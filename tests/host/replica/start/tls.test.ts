@@ -28,7 +28,7 @@ const machine = defineMachine({ name: "m", initial: () => ({}), commands: { run(
 async function start(tls: ReplicaOptions<PemInput>["tls"]) {
   const kinds: string[] = [];
   const address = `127.0.0.1:${await freePort()}`;
-  const replica = await startReplica(machine, { address, tls, onNotice: ({ kind }) => kinds.push(kind) });
+  const replica = await startReplica(machine, { address, data: null, tls, onNotice: ({ kind }) => kinds.push(kind) });
   onTestFinished(() => replica.stop());
   const served = await serveReplica(replica, { listen: "127.0.0.1:0", tls });
   onTestFinished(() => served.stop());
