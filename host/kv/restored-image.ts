@@ -4,8 +4,9 @@
  * - Its tokens must be worth nothing, so the secret that signs them is drawn anew.
  * - Its revisions must not be given out again, because they serve as fencing tokens. So the revision jumps above all of them, and all
  *   history counts as compacted: a watch that resumes is told to list again.
+ * - Its log indexes must not be given out again either, because they serve as entity tags. So the new log begins above them.
  *
- * Both are in the head of the state (snapshot.ts), which is changed in place.
+ * The secret and the revision are in the head of the state (snapshot.ts), which is changed in place.
  */
 
 import { FieldReader } from "../base/bytes.js";
@@ -114,7 +115,7 @@ function changeHead(image: Uint8Array, options: RestoreOptions): Changed | undef
   const view = new DataView(revisions.buffer, revisions.byteOffset, revisions.length);
   let revision = Number(view.getBigUint64(0, true));
   if (options.keepsRevisions !== true) {
-    revision = revisionAfter(revision, options.timeOfDay);
+    revision = jumpAfter(revision, options.timeOfDay);
     for (const at of [0, 8]) view.setBigUint64(at, BigInt(revision), true);
   }
   return { revision, hasUsers: authStore?.isEnabled ?? false };
@@ -128,9 +129,10 @@ function authStoreIn(reader: FieldReader): { readonly isEnabled: boolean; readon
   return { isEnabled, secret: reader.part() };
 }
 
-function revisionAfter(backup: number, timeOfDay: number): number {
+/** The new cluster's first revision or log index, given the last one that is known of the old cluster. */
+export function jumpAfter(last: number, timeOfDay: number): number {
   const byTime = Math.floor(timeOfDay - EPOCH) * REVISIONS_PER_MS;
-  return byTime > backup && byTime <= MAX_RESTORED_REVISION ? byTime : backup + FALLBACK_JUMP;
+  return byTime > last && byTime <= MAX_RESTORED_REVISION ? byTime : last + FALLBACK_JUMP;
 }
 
 /** The store's part of a snapshot image, without a copy; undefined if the bytes end before it. */

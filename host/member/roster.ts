@@ -97,8 +97,8 @@ export class LostDataError extends Error {
   constructor(id: NodeId, evidence: string, isRestoring = false) {
     super(
       `member ${id} has run before, and its data is gone: ${evidence}. Under the same id it could undo acknowledged commands. Start it with its ` +
-        "data directory, or remove the member and let it join under a new id, with an empty directory" +
-        (isRestoring ? ` and without restore. ${REFUSED_RESTORE_HINT}` : ""),
+        "data directory, or empty this directory and let a new id take the member's place: with join and replaces (metalraft replace)" +
+        (isRestoring ? `, and without restore. ${REFUSED_RESTORE_HINT}` : ""),
     );
   }
 }

@@ -1,6 +1,6 @@
 /** The restore of a backup: it fills the data directory of a new cluster's first node. */
 
-import { restoredImage } from "../../kv/restored-image.js";
+import { jumpAfter, restoredImage } from "../../kv/restored-image.js";
 import { markUnfinished, type NodeStart, writeNodeRecord } from "../../member/directory/node-record.js";
 import { type BootstrapState, foundDirectory } from "../../node/initial-directory.js";
 import type { ServerRuntime } from "../../port/runtime.js";
@@ -44,7 +44,8 @@ export async function restoreDirectory(
   const { hasUsers, pieces, revision } = restoredImage(backup.pieces(), options);
   await markUnfinished(data, "metalraft restore", fileSystem);
   const random = () => Buffer.from(randomBytes(4)).readUInt32LE();
-  await foundDirectory(data, id, members.map(memberInfo), { info, pieces: () => pieces }, { fileSystem, random });
+  const snapshot = { info: { ...info, index: jumpAfter(info.index, options.timeOfDay) }, pieces: () => pieces };
+  await foundDirectory(data, id, members.map(memberInfo), snapshot, { fileSystem, random });
   const start = { listen: raft, http, members: members.map(formatMember), join: [], ...(tls && { tls }) };
   await writeNodeRecord(
     data,

@@ -8,6 +8,7 @@ const SERVER_WORLDS = { servers: true, tests: ["tests/sim/host-world/servers.tes
 const REPLICA_WORLDS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
 const SLOW_RECORD = { tests: ["tests/host/replica/cluster.test.ts"], title: "stored its id" } as const;
 const FIRST_START = { servers: true, replicas: true, tests: ["tests/host/member/first-start.test.ts"] } as const;
+const ENTITY_TAGS = { tests: ["tests/host/recovery/store-replay.test.ts"], title: "entity tag" } as const;
 const RECOVERY = { tests: ["tests/host/recovery/stopped-member.test.ts"] } as const;
 
 export const MEMBER_MUTANTS: readonly HostMutant[] = [
@@ -246,6 +247,23 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     instead: "file.boardIdentity",
     title: "recover keeps the old members out",
     ...TABLE,
+  },
+  {
+    name: "recovery-repeats-entity-tags",
+    rule: "A recovered server's log begins above all indexes of the old cluster.",
+    file: "host/recovery/stopped-member.ts",
+    text: "jumpAfter(before.lastIndex, timeOfDay)",
+    instead: "Math.min(before.lastIndex + 1, jumpAfter(before.lastIndex, timeOfDay))",
+    ...ENTITY_TAGS,
+  },
+  {
+    name: "restore-repeats-entity-tags",
+    rule: "A restored server's log begins above all indexes of the old cluster.",
+    file: "host/server/lifecycle/restore.ts",
+    text: "jumpAfter(info.index, options.timeOfDay)",
+    instead: "Math.min(info.index, jumpAfter(info.index, options.timeOfDay))",
+    servers: true,
+    ...ENTITY_TAGS,
   },
   {
     name: "recovery-keeps-the-roster",

@@ -11,7 +11,7 @@ import { encodeRequest, NOBODY, type StoreRequest } from "../../../host/kv/reque
 import { StoppedNode } from "../../../host/node/stopped-node.js";
 import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import { replayStore } from "../../../host/recovery/store-replay.js";
-import { startServer } from "../../../host/server/index.js";
+import { type RunningServer, startServer } from "../../../host/server/index.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { writtenBy } from "../cli/complaint.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
@@ -133,6 +133,32 @@ test("a lagging node continues above all revisions of the old cluster, whose wat
   expect(await (await fetch(`${server.url}/v1/keys`)).json()).toMatchObject({ keys });
 });
 
+test.each(["recover", "restore"])(
+  "after %s, no write gets an entity tag that the old cluster gave out",
+  async (how) => {
+    const [data, next] = [temporaryDirectory(), join(temporaryDirectory(), "data")];
+    const put = async ({ url }: RunningServer) => {
+      const response = await fetch(`${url}/v1/kv/stock`, { method: "PUT", body: "1" });
+      return Number(response.headers.get("etag")?.replaceAll('"', ""));
+    };
+    const first = await serve(data);
+    const kept = await put(first.server);
+    const backup = join(temporaryDirectory(), "backup");
+    await writtenBy(["backup", backup, "--node", first.server.endpoint], 0);
+    await first.server.stop();
+    if (how === "recover") cpSync(data, next, { recursive: true });
+    const old = await serve(data);
+    let seen = 0;
+    for (let writes = 0; writes < 20; writes++) seen = await put(old.server);
+    const [, ...target] = recovery(next);
+    const flags = how === "recover" ? ["--yes"] : [backup, "--cluster", "0x1"];
+    await writtenBy([how, ...target, ...flags, "--keep-revisions"], 0);
+    const { server } = await serve(next);
+    expect((await fetch(`${server.url}/v1/kv/stock`)).headers.get("etag")).toBe(`"${kept}"`);
+    expect(await put(server)).toBeGreaterThan(seen);
+  },
+);
+
 test("--keep-revisions keeps the history, and continues with the next revision", async () => {
   const data = temporaryDirectory();
   const first = await serve(data);
@@ -170,7 +196,7 @@ test("a recovery can be repeated after a power failure at any of its calls", asy
   }
 });
 
-test("a dry run names the failing entries, and warns that the login will be off", async () => {
+test("a dry run names the failing entries, and a recovery that turns the login off needs consent", async () => {
   const data = temporaryDirectory();
   const { call, server } = await serve(data);
   await call("auth/user/add", { name: "root", password: "password" });
@@ -183,4 +209,8 @@ test("a dry run names the failing entries, and warns that the login will be off"
   const { stderr } = await writtenBy(recovery(data), 1);
   expect(stderr).toMatch(/FAILS: entry \d+, enable: there is no user root/);
   expect(stderr).toContain("AUTHENTICATION WILL BE OFF");
+  const before = readFileSync(file);
+  expect((await writtenBy([...recovery(data), "--yes"], 1)).stderr).toContain("add --without-login");
+  expect(readFileSync(file)).toEqual(before);
+  await writtenBy([...recovery(data), "--yes", "--without-login"], 0);
 });
