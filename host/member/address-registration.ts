@@ -82,7 +82,7 @@ export class AddressRegistration {
         notice({ kind: "moved", message: `member ${id} has the address ${address} from now on` });
         return keep();
       }
-      // Boards and earlier releases do not respond.
+      // Boards do not respond.
       if (!hasMoved && leader !== 0 && (response?.address ?? this.#addressOf(id)) === address) return;
       if (response?.address !== undefined && response.index !== base) base = response.index;
       else await sleep(runtime, ms, signal);

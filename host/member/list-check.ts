@@ -54,7 +54,7 @@ export class ListCheck {
     if (mayBeNewer || isHarmless) return notice({ kind: "members-ignored", message });
     if (couldFound) for (const { address = "", id } of strangers) transport.addresses.suggest(id, address);
     if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) {
-      // A directory of 0.1.0 has no identity yet that would keep their leader from overwriting its log.
+      // A directory without a roster may have no identity yet that would keep their leader from overwriting its log.
       transport.isAlone = node.members().length === 1;
       for (const { id } of strangers) this.#watch(id, roster).catch(this.options.onFailure);
       return notice({ kind: "members-ignored", message });
@@ -84,7 +84,7 @@ export class ListCheck {
     );
   }
 
-  /** Whether these unknown ids were listed when the directory was upgraded. Earlier releases only warned of them. */
+  /** Whether these unknown ids were listed when the directory got its roster. Without one, they were allowed. */
   async #tolerates(strangers: readonly NodeId[]): Promise<boolean> {
     const { id, record } = this.context;
     if (!record.facts.hasLog && record.facts.storages[id] === undefined)

@@ -2,7 +2,7 @@
  * Storage ids tell the data directories of one member id apart.
  *
  *   > 1   drawn at the first start. Ids rise with the time of day, so the older of two is known
- *     1   a directory that had a log before it had an id: that of an earlier release, or a restored one
+ *     1   a directory that had a log before it had an id: one without a roster, or a restored one
  *   < 0   the negation of a drawn id: a leader has accepted this directory in place of all earlier ones
  */
 

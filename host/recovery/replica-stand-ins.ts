@@ -32,7 +32,7 @@ function sessionsAndVersions(log: SurvivingLog, { versionEntries = {} }: Facts):
       standIns.set(session, encodeEntry(EntryKind.REGISTER, encodeData(null)));
   }
   if (withoutVersion.size === 0) return standIns;
-  // Release 0.2.0 kept no copy of the first activation. The program's oldest version then runs these commands.
+  // A record without `versionEntries` has no copy of the first activation. The program's oldest version then runs these commands.
   const activation: Activation = { version: 1, commands: [...withoutVersion], needsPrevious: false };
   let index = log.dropped[0]?.first ?? 0;
   while (standIns.has(index)) index++;

@@ -17,7 +17,7 @@ export type SkippedCommands = Readonly<Record<number, number>>;
 export interface ResyncOrder {
   /**
    * The order's rank, which is not a Raft term. An order that is given in touch with a majority adds the present Raft
-   * term plus one to the last order's rank, and any other order keeps that rank. Release 1.0.0 stores a Raft term here.
+   * term plus one to the last order's rank, and any other order keeps that rank. An older record may hold a Raft term.
    */
   readonly term: number;
   readonly number: number;
