@@ -24,7 +24,7 @@ const NOT_JOINED = /^\[alone] with 3: .+ holds a cluster of its own, so join doe
 
 /** By the past of member 3, the outcome for each of the options. A pair has those without and with a snapshot. */
 const TABLE: Record<string, (RegExp | [RegExp, RegExp])[]> = {
-  empty: [/^\[] with 3$/, IN_CLUSTER, IN_CLUSTER, /^\[cluster] with 1,3$/, /^\[backup] with 3$/],
+  empty: [/^\[] with 3$/, /^\[] with 1,2,3$/, IN_CLUSTER, /^\[cluster] with 1,3$/, /^\[backup] with 3$/],
   "ran alone": [/^\[alone] with 3$/, GROW, [USE_EMPTY, NOT_JOINED], [USE_EMPTY, NOT_JOINED], NOT_RESTORED],
   "first member": [
     [GIVE_MEMBERS, CUT_OFF],
@@ -51,11 +51,13 @@ async function start(options: ReplicaOptions) {
 async function prepare(past: string, network: MemoryNetwork, isListed: boolean, hasSnapshot: boolean) {
   const members = isListed ? MEMBERS : { 1: "one", 2: "two" };
   const peers = await Promise.all([start({ id: 1, members, network }), start({ id: 2, members, network })]);
-  await peers[0].commands.add("cluster");
+  // A listed cluster begins only with member 3.
+  if (!isListed) await peers[0].commands.add("cluster");
   const data = temporaryDirectory();
   if (past === "empty") return data;
   const options = past === "ran alone" ? {} : { network, ...(isListed ? { members } : JOIN) };
   const replica = await start({ id: 3, data, ...options });
+  if (past === "first member") await peers[0].commands.add("cluster");
   await (past === "ran alone" ? replica.commands.add("alone") : replica.queries.lines());
   if (past === "last member") for (const peer of peers) await peer.leave();
   if (hasSnapshot) await replica.node.snapshot();
