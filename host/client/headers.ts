@@ -4,7 +4,7 @@
 export const TIMEOUT_HEADER = "metalraft-timeout";
 /** The header that repeats an error's `definite` ("true" or "false"): whether the request certainly had no effect. */
 export const DEFINITE_HEADER = "metalraft-definite";
-/** The index of the configuration that a membership change is based on. Earlier releases ignore this header. */
+/** The index of the configuration that a membership change is based on. */
 export const BASE_HEADER = "metalraft-base";
 
 /** Throws a TypeError unless a token is undefined or printable ASCII. The message does not show the secret. */

@@ -4,7 +4,8 @@
  */
 
 import * as v from "#included/valibot";
-import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
+import type { ClusterClient } from "../../client/cluster-client.js";
+import { failureOf, parseBody } from "../../client/replies.js";
 import type { Wanted } from "../../server/desired-state/members.js";
 import { Retrier, readMembers } from "../../server/desired-state/reconcile.js";
 import { parseAddress } from "../../transport/address.js";
@@ -29,10 +30,10 @@ type Status = v.InferOutput<typeof statusSchema>;
  * Checks the nodes that are to be added. `timeout` is in seconds.
  * @throws {UsageError} if a node that is no member yet cannot become one, or its address belongs to another node
  */
-export async function checkNewMembers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
+export async function checkNewMembers(client: ClusterClient, timeout: number, wanted: readonly Wanted[]) {
   const { members } = await readMembers(client, new Retrier(timeout, { report: tell }));
   const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
-  await Promise.all(movers.map(checkAddress));
+  await Promise.all(movers.map((member) => checkAddress(client, member)));
   const newMembers = wanted.filter(({ id }) => members.every((member) => member.id !== id));
   if (newMembers.every(({ http }) => http === undefined)) return;
   const reply = await client.send(STATUS);
@@ -40,14 +41,14 @@ export async function checkNewMembers(client: AdminClient, timeout: number, want
   const { cluster, identity } = parseBody(statusSchema, reply.body);
   await Promise.all(
     newMembers.map((member) =>
-      checkNewMember(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000)),
+      checkNewMember(client, member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000)),
     ),
   );
 }
 
 /** Throws if another node responds at a future member's address. An unused address is accepted. */
-async function checkAddress({ http, id }: Wanted): Promise<void> {
-  const reply = http === undefined ? undefined : await askNode(parseAddress(http), STATUS, LOOK_MS);
+async function checkAddress(client: ClusterClient, { http, id }: Wanted): Promise<void> {
+  const reply = http === undefined ? undefined : await client.at(parseAddress(http)).send(STATUS, LOOK_MS);
   const status = reply?.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;
   if (status?.success === true && http !== undefined) expectId(status.output, id, http);
 }
@@ -62,13 +63,14 @@ function wrong(what: string): UsageError {
 }
 
 async function checkNewMember(
+  client: ClusterClient,
   { http, id }: Wanted,
   { cluster, identity, members }: Pick<Status, "cluster" | "identity" | "members">,
   timeoutMs: number,
 ): Promise<void> {
   // A board serves no HTTP: only the leader can tell.
   if (http === undefined) return;
-  const status = await statusOf(http, id, timeoutMs);
+  const status = await statusOf(client, http, id, timeoutMs);
   if (status === undefined) return;
   expectId(status, id, http);
   if (status.cluster !== cluster) {
@@ -94,10 +96,15 @@ async function checkNewMember(
  * A node's own status; undefined if it is unknown from here, though its leader may reach the node.
  * @throws {UsageError} if it does not run
  */
-async function statusOf(http: string, id: number, timeoutMs: number): Promise<Status | undefined> {
+async function statusOf(
+  client: ClusterClient,
+  http: string,
+  id: number,
+  timeoutMs: number,
+): Promise<Status | undefined> {
   const deadline = performance.now() + timeoutMs;
   for (let isTold = false; ; isTold = true) {
-    const reply = await askNode(parseAddress(http), STATUS, timeoutMs);
+    const reply = await client.at(parseAddress(http)).send(STATUS, timeoutMs);
     if (reply.kind === "done") return parseBody(statusSchema, reply.body);
     const problem = reply.kind === "silent" ? reply.problems.join("; ") : `${http}: ${reply.body.message}`;
     const silent = `node ${id} does not answer (${problem})`;

@@ -4,12 +4,13 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { escapeControls } from "../../base/text.js";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
-import { AdminClient, type AdminReply, askNode, failureOf, parseBody, TIMED_OUT } from "../../client/admin-client.js";
+import type { ClusterClient } from "../../client/cluster-client.js";
+import { failureOf, parseBody, type Reply } from "../../client/replies.js";
 import { NO_CODE } from "../../replica/state/bundles.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson, UsageError } from "../process/output.js";
-import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
+import { type AdminFlags, addAdminFlags, clientOf } from "./flags.js";
 import { columns, nameNodes } from "./member-text.js";
 import { describeSkipped } from "./skipped-handlers.js";
 import {
@@ -54,9 +55,9 @@ export function statusCommand(): Command {
 
 async function runStatus(flags: AdminFlags): Promise<void> {
   const timeoutMs = flags.timeout * 1000;
-  const client = new AdminClient(nodesOf(flags));
+  const client = clientOf(flags);
   const first = await client.send({ method: "GET", path: STATUS_PATH }, timeoutMs);
-  if (first.kind === "silent" && first.reason.includes(TIMED_OUT))
+  if (first.kind === "silent" && first.isTimedOut)
     throw new UsageError(`${first.reason}. If this is a replica that runs, ${BLOCKED_HINT}`, "no answer");
   if (first.kind !== "done") throw failureOf(first);
   const answered = parseBody(statusSchema, first.body);
@@ -89,7 +90,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
 }
 
 /** Asks the members by the newest configuration that any of them has: a node that was removed does not learn of it. */
-async function askAll(first: StatusResponse, client: AdminClient, timeoutMs: number) {
+async function askAll(first: StatusResponse, client: ClusterClient, timeoutMs: number) {
   const told = new Map<string, Asked>();
   const keyOf = ({ http, id }: Pick<Asked, "http" | "id">) => `${id} ${http}`;
   for (let seen = first; ; ) {
@@ -230,7 +231,7 @@ function lostText({ http, id, problem }: Asked): string {
 
 async function askMember(
   { http, id, role }: { readonly id: number; readonly role: string; readonly http: string | null },
-  client: AdminClient,
+  client: ClusterClient,
   { cluster, identity, machine }: StatusResponse,
   timeoutMs: number,
 ): Promise<Asked> {
@@ -244,7 +245,7 @@ async function askMember(
     if (!(error instanceof TransportError)) throw error;
     return { ...member, status: undefined, problem: error.message };
   }
-  const reply = await askNode(address, { method: "GET", path: STATUS_PATH }, timeoutMs);
+  const reply = await client.at(address).send({ method: "GET", path: STATUS_PATH }, timeoutMs);
   if (reply.kind !== "done") return { ...member, ...unanswered(reply) };
   const status = parseBody(statusSchema, reply.body);
   if (status.id !== id) return { ...member, status: undefined, problem: `node ${status.id} answers there` };
@@ -255,13 +256,13 @@ async function askMember(
   return { ...member, status, problem: undefined };
 }
 
-function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
+function unanswered(reply: Exclude<Reply, { kind: "done" }>): Told {
   const isRefused = reply.kind === "refused";
   return { status: undefined, problem: isRefused ? failureOf(reply).message : SILENT, isRefused };
 }
 
 /** Asks the given nodes for the status of a member without HTTP, which may be a board or a replica. */
-async function askThrough(client: AdminClient, path: string, timeoutMs: number): Promise<Told> {
+async function askThrough(client: ClusterClient, path: string, timeoutMs: number): Promise<Told> {
   const reply = await client.send({ method: "GET", path }, timeoutMs);
   if (reply.kind === "done") return { status: parseBody(memberStatusSchema, reply.body), problem: undefined };
   const error = reply.kind === "refused" ? reply.body.error : undefined;

@@ -5,8 +5,9 @@
 
 import type { IncomingMessage } from "node:http";
 import * as v from "#included/valibot";
+import { type ClusterClient, STUBBORN } from "../../client/cluster-client.js";
 import { eventsOf } from "../../client/event-stream.js";
-import type { KeyClient } from "../../client/key-client.js";
+import { openStream } from "../../client/streams.js";
 import { tell, UsageError } from "../process/output.js";
 import { entrySchema } from "./entries.js";
 
@@ -30,7 +31,7 @@ export interface Change extends v.InferOutput<typeof changeSchema> {
  *   within the client's time limit
  */
 export async function* changesOf(
-  client: KeyClient,
+  client: ClusterClient<IncomingMessage>,
   query: Readonly<Record<string, string>>,
   since?: number,
   signal?: AbortSignal,
@@ -39,7 +40,7 @@ export async function* changesOf(
   for (let isFirst = true; ; isFirst = false) {
     const from = last === undefined ? {} : { since: String(last) };
     const path = `/v1/watch?${new URLSearchParams({ ...query, ...from })}`;
-    const response = await client.stream({ method: "GET", path }, SILENCE_MS, { isStubborn: !isFirst, signal });
+    const response = await openStream(client, path, SILENCE_MS, { ...(!isFirst && STUBBORN), signal });
     const end = () => response.destroy();
     signal?.addEventListener("abort", end, { once: true });
     if (signal?.aborted === true) end();

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "../../base/fs-errors.js";
-import type { KeyClient } from "../../client/key-client.js";
+import { type ClusterClient, STUBBORN } from "../../client/cluster-client.js";
 import { grantLease, renewLease, revokeLease } from "./leases.js";
 
 /** A lease is renewed after this part of its time. If that fails for as long again, it counts as lost. The rest of the
@@ -20,7 +20,7 @@ export class HeldLease {
   readonly #released = new AbortController();
 
   private constructor(
-    private readonly client: KeyClient,
+    private readonly client: ClusterClient,
     readonly id: string,
     /** The lease's time to live, in ms. */
     readonly ttl: number,
@@ -31,7 +31,7 @@ export class HeldLease {
   }
 
   /** @param ttl in seconds */
-  static async grant(client: KeyClient, ttl: number): Promise<HeldLease> {
+  static async grant(client: ClusterClient, ttl: number): Promise<HeldLease> {
     let askedAt = performance.now();
     const lease = await grantLease(client, ttl);
     // The retries of the grant count against the lease, and may leave no time for its first renewal.
@@ -53,7 +53,7 @@ export class HeldLease {
    */
   async release(): Promise<void> {
     this.#released.abort();
-    await revokeLease(this.client, this.id, { within: this.ttl, isStubborn: true });
+    await revokeLease(this.client, this.id, { within: this.ttl, ...STUBBORN });
   }
 
   async #hold(): Promise<string> {
@@ -67,7 +67,7 @@ export class HeldLease {
       const within = this.#until - askedAt - part;
       if (within <= 0) return "this process could not renew it in time";
       try {
-        await renewLease(this.client, this.id, { within, isStubborn: true });
+        await renewLease(this.client, this.id, { within, ...STUBBORN });
       } catch (error) {
         return reasonOf(error);
       }

@@ -1,7 +1,7 @@
 /** The response of `POST /v1/txn` to transactions that have an "else". */
 
 import * as v from "#included/valibot";
-import type { KeyClient } from "../../client/key-client.js";
+import type { ClusterClient } from "../../client/cluster-client.js";
 import { entrySchema } from "./entries.js";
 
 const resultSchema = v.union([
@@ -18,7 +18,7 @@ export type TxnResponse = v.InferOutput<typeof responseSchema>;
  * @param isRepeatable repeating it does no harm
  */
 export async function transact(
-  client: KeyClient,
+  client: ClusterClient,
   transaction: {
     readonly compare?: readonly object[];
     readonly then: readonly object[];
@@ -26,7 +26,5 @@ export async function transact(
   },
   isRepeatable = false,
 ): Promise<TxnResponse> {
-  const headers = { "content-type": "application/json" };
-  const body = JSON.stringify(transaction);
-  return await client.json(responseSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
+  return await client.json(responseSchema, { method: "POST", path: "/v1/txn", json: transaction, isRepeatable });
 }

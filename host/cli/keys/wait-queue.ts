@@ -3,7 +3,8 @@
  * that process. The oldest key holds the lock. Clients of etcd do the same, so they share locks with these commands.
  */
 
-import type { KeyClient } from "../../client/key-client.js";
+import type { IncomingMessage } from "node:http";
+import type { ClusterClient } from "../../client/cluster-client.js";
 import { UsageError } from "../process/output.js";
 import { changesOf } from "./changes.js";
 import { listSchema } from "./entries.js";
@@ -25,7 +26,7 @@ export interface HeldLock {
  * @param signal ends the waiting
  */
 export async function acquire(
-  client: KeyClient,
+  client: ClusterClient<IncomingMessage>,
   name: string,
   lease: string,
   onWait: (before: string) => void,
@@ -52,7 +53,7 @@ export async function acquire(
  * Joins a lock's wait queue under a key. A repeated call keeps its position.
  * @returns the revision that created the key
  */
-async function standInLine(client: KeyClient, key: string, lease: string): Promise<number> {
+async function standInLine(client: ClusterClient, key: string, lease: string): Promise<number> {
   const asked = {
     compare: [{ key, absent: true }],
     then: [{ put: { key, value: "", lease } }],
@@ -64,7 +65,12 @@ async function standInLine(client: KeyClient, key: string, lease: string): Promi
 }
 
 /** Resolves when a key has been deleted since a revision, or may have been. */
-async function isGone(client: KeyClient, key: string, since: number, signal: AbortSignal): Promise<void> {
+async function isGone(
+  client: ClusterClient<IncomingMessage>,
+  key: string,
+  since: number,
+  signal: AbortSignal,
+): Promise<void> {
   try {
     for await (const changes of changesOf(client, { key }, since, signal)) {
       if (changes.some(({ event }) => event === "delete")) return;

@@ -1,7 +1,6 @@
 /** A node as a process: it serves until the process is asked to stop, or the node cannot continue. */
 
 import type { Logger } from "#included/pino";
-import { identifyAs, userHeaders } from "../../client/admin-client.js";
 import { founderNotice } from "../../member/notices.js";
 import { type ServerConfig, tuningOf } from "../../server/config.js";
 import { Server } from "../../server/server.js";
@@ -76,7 +75,17 @@ export interface ServedOptions
     MetricsFlags,
     Pick<
       ServerConfig,
-      "id" | "cluster" | "identity" | "origin" | "members" | "listed" | "moved" | "http" | "hostName" | "boards"
+      | "id"
+      | "cluster"
+      | "identity"
+      | "origin"
+      | "members"
+      | "listed"
+      | "moved"
+      | "http"
+      | "hostName"
+      | "loginHeaders"
+      | "boards"
     > {
   readonly data: string;
   readonly listen: SocketAddress;
@@ -99,7 +108,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     listed: options.listed,
     moved,
     join,
-    loginHeaders: userHeaders,
+    loginHeaders: options.loginHeaders,
     listen,
     http,
     metrics: metrics === false ? undefined : metrics,
@@ -136,7 +145,6 @@ export async function serveUntilStopped(
   };
   const tracing = await openTracing(options, options, log);
   const node = new Server({ ...configOf(options, log), tracing, signal: cancel.signal, onLeader, onMembers });
-  identifyAs(node.tls.dialing);
   describe(() => ({
     term: node.status.term,
     ...(tracing?.traceId === undefined ? {} : { trace_id: tracing.traceId }),

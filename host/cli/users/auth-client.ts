@@ -1,8 +1,8 @@
 /** The client for a running cluster's users and roles, over the JSON form of etcd's Auth API. */
 
 import * as v from "#included/valibot";
-import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
-import { type AdminFlags, nodesOf } from "../admin/flags.js";
+import { failureOf, parseBody } from "../../client/replies.js";
+import { type AdminFlags, clientOf } from "../admin/flags.js";
 import { meaningOf } from "../process/etcd-errors.js";
 import { UsageError } from "../process/output.js";
 
@@ -23,8 +23,8 @@ export async function askAuth<Output>(
   schema: v.GenericSchema<unknown, Output>,
   changes = false,
 ): Promise<Output> {
-  const request = { method: "POST", path: `${PREFIX}${path}`, body } as const;
-  const reply = await new AdminClient(nodesOf(flags)).send(request, flags.timeout * 1000);
+  const request = { method: "POST", path: `${PREFIX}${path}`, json: body } as const;
+  const reply = await clientOf(flags).send(request, flags.timeout * 1000);
   if (reply.kind === "done") return parseBody(schema, reply.body);
   if (reply.kind === "silent" && reply.mayBeDone && changes) {
     throw new UsageError(

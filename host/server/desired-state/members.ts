@@ -2,7 +2,7 @@
 
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../client/admin-body.js";
-import type { AdminRequest } from "../../client/admin-client.js";
+import type { ClusterRequest } from "../../client/cluster-client.js";
 import type { DesiredState, Step } from "./reconcile.js";
 
 const DONE: Step = { kind: "done" };
@@ -29,7 +29,7 @@ export function absent(ids: readonly number[], force = false): DesiredState {
     const list = leaving.map(({ id }) => id).join(", ");
     const query = force ? "?force=true" : "";
     const isOne = leaving.length === 1;
-    const request: AdminRequest = isOne
+    const request: ClusterRequest = isOne
       ? { method: "DELETE", path: memberPath(only.id) }
       : target(found, (member) => !ids.includes(member.id));
     // Replicas list no HTTP addresses, so the only known node may be one that leaves.
@@ -54,7 +54,7 @@ export function promoted(ids: readonly number[]): DesiredState {
         }
         if (member.role === "voter") return DONE;
         if (member.promote) return catchingUp(member, found);
-        return ask(`promoting node ${id}`, { method: "PATCH", path: memberPath(id), body: { role: "voter" } });
+        return ask(`promoting node ${id}`, { method: "PATCH", path: memberPath(id), json: { role: "voter" } });
       }),
     );
 }
@@ -130,8 +130,8 @@ function stepTowards(wanted: Wanted, found: MembersBody): Step {
   const { http, id, raft, role } = wanted;
   const member = find(found, id);
   if (member === undefined || member.role === "outgoing") {
-    const body: NewMember = { ...wanted, priority: wanted.priority ?? 0, witness: wanted.witness ?? false };
-    return ask(`adding node ${id}`, { method: "POST", path: MEMBERS_PATH, body });
+    const json: NewMember = { ...wanted, priority: wanted.priority ?? 0, witness: wanted.witness ?? false };
+    return ask(`adding node ${id}`, { method: "POST", path: MEMBERS_PATH, json });
   }
   const { priority = member.priority, witness = member.witness } = wanted;
   if (member.witness !== witness) {
@@ -144,12 +144,12 @@ function stepTowards(wanted: Wanted, found: MembersBody): Step {
     throw new UsageError(`node ${id} is a voter, or will be one soon: remove it first`);
   }
   if (member.raft !== raft || (http !== undefined && member.http !== http) || member.priority !== priority) {
-    const body = { raft, http, priority };
-    return ask(`changing node ${id}`, { method: "PATCH", path: memberPath(id), body });
+    const json = { raft, http, priority };
+    return ask(`changing node ${id}`, { method: "PATCH", path: memberPath(id), json });
   }
   if (member.role === role) return DONE;
   if (member.promote) return catchingUp(member, found);
-  return ask(`promoting node ${id}`, { method: "PATCH", path: memberPath(id), body: { role: "voter" } });
+  return ask(`promoting node ${id}`, { method: "PATCH", path: memberPath(id), json: { role: "voter" } });
 }
 
 /** Picks the next step: the first request, or else the first wait, or else done. */
@@ -157,15 +157,15 @@ function firstOpen(steps: readonly Step[]): Step {
   return steps.find(({ kind }) => kind === "ask") ?? steps.find(({ kind }) => kind === "wait") ?? DONE;
 }
 
-function ask(what: string, request: AdminRequest): Step {
+function ask(what: string, request: ClusterRequest): Step {
   return { kind: "ask", what, request };
 }
 
 /** The request that sets the members to those that `keep` accepts, with `voter` promoted. */
-function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter?: number): AdminRequest {
+function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter?: number): ClusterRequest {
   const kept = found.members.filter((member) => keep(member) && member.role !== "outgoing");
   const members = kept.map(({ id }) => (id === voter ? { id, role: "voter" } : { id }));
-  return { method: "PUT", path: MEMBERS_PATH, body: { members } };
+  return { method: "PUT", path: MEMBERS_PATH, json: { members } };
 }
 
 function catchingUp(member: MemberBody, found: MembersBody): Step {

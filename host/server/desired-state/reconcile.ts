@@ -5,15 +5,10 @@
 
 import { sleep } from "../../base/runtime.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
+import { addressesIn } from "../../client/addresses.js";
 import type { ChangedBody, MembersBody } from "../../client/admin-body.js";
-import {
-  type AdminClient,
-  type AdminReply,
-  type AdminRequest,
-  addressesIn,
-  failureOf,
-  MIN_WRITE_MS,
-} from "../../client/admin-client.js";
+import { type ClusterClient, type ClusterRequest, MIN_WRITE_MS } from "../../client/cluster-client.js";
+import { failureOf, type Reply } from "../../client/replies.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../../port/runtime.js";
 
 /** The minimum and maximum pause between two checks, in ms. The pause doubles each time. */
@@ -37,7 +32,7 @@ export type Step =
   | {
       readonly kind: "ask";
       readonly what: string;
-      readonly request: AdminRequest;
+      readonly request: ClusterRequest;
       /** The members after this last step, if the node that is asked may be unable to list them then. */
       readonly result?: MembersBody["members"] | undefined;
     };
@@ -58,7 +53,7 @@ export interface Reconciled {
  * The current members.
  * @throws {UsageError} if no leader lists them while the attempts last.
  */
-export async function readMembers(client: AdminClient, attempts: Retrier): Promise<MembersBody> {
+export async function readMembers(client: ClusterClient, attempts: Retrier): Promise<MembersBody> {
   for (;;) {
     const found = await look(client, attempts.remaining());
     if (typeof found !== "string") return found;
@@ -70,7 +65,7 @@ export async function readMembers(client: AdminClient, attempts: Retrier): Promi
  * Requests changes until the goal is reached.
  * @throws {UsageError} if it cannot be reached, or was not while the attempts lasted
  */
-export async function reconcile(client: AdminClient, desired: DesiredState, attempts: Retrier): Promise<Reconciled> {
+export async function reconcile(client: ClusterClient, desired: DesiredState, attempts: Retrier): Promise<Reconciled> {
   for (let changes = 0; ; ) {
     const found = await look(client, attempts.remaining());
     if (typeof found === "string") {
@@ -172,7 +167,7 @@ export class Retrier {
 }
 
 /** The members, or why they are unknown at the moment. */
-async function look(client: AdminClient, timeoutMs: number): Promise<MembersBody | string> {
+async function look(client: ClusterClient, timeoutMs: number): Promise<MembersBody | string> {
   const found = await client.members(timeoutMs);
   // A node that was removed or cut off knows no leader, but the members that it knows may.
   const known = "kind" in found && found.kind === "refused" ? await client.members(timeoutMs, "local") : found;
@@ -193,7 +188,7 @@ function after(before: MembersBody, members: MembersBody["members"], response: u
  * Why a request failed for now.
  * @throws {UsageError} for a permanent error.
  */
-export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string {
+export function obstacleOf(reply: Exclude<Reply, { kind: "done" }>): string {
   if (reply.kind === "silent") return reply.reason;
   const { error, message } = reply.body;
   // The node says what to do about it, and this command is doing that.

@@ -7,7 +7,9 @@ import type { Logger } from "#included/pino";
 import { sleep } from "../../base/runtime.js";
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
-import { AdminClient, type AdminTransport, failureOf, parseBody } from "../../client/admin-client.js";
+import { ClusterClient } from "../../client/cluster-client.js";
+import type { NodeTransport } from "../../client/node-transport.js";
+import { failureOf, parseBody } from "../../client/replies.js";
 import type { Runtime } from "../../node/runtime.js";
 import { SYSTEM_RUNTIME } from "../../port/runtime.js";
 import type { Transport } from "../../traits/transport.js";
@@ -22,7 +24,7 @@ export interface JoiningOptions {
   readonly log: Logger;
   /** Whether the node has a configuration by now. */
   readonly isMember: () => boolean;
-  readonly adminTransport?: AdminTransport;
+  readonly adminTransport: NodeTransport;
   readonly runtime?: Runtime;
 }
 
@@ -56,7 +58,7 @@ export class Joining {
   async #ask(node: SocketAddress): Promise<void> {
     const { adminTransport, log, transport } = this.#options;
     const request = { method: "GET", path: `${MEMBERS_PATH}?consistency=local` } as const;
-    const reply = await new AdminClient([node], adminTransport).send(request, REQUEST_TIMEOUT_MS);
+    const reply = await new ClusterClient([node], adminTransport).send(request, REQUEST_TIMEOUT_MS);
     if (this.#end.signal.aborted) return;
     try {
       if (reply.kind === "silent") throw new UsageError(reply.problems.join("; "));

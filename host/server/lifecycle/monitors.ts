@@ -1,6 +1,6 @@
 /** The monitors that run beside a server, and log what its operator should know. */
 
-import type { AdminTransport } from "../../client/admin-client.js";
+import type { NodeTransport } from "../../client/node-transport.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { ServerRuntime } from "../../port/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -25,7 +25,7 @@ export interface MonitorSources {
   readonly http: SocketAddress;
   readonly node: Pick<RaftNode<unknown>, "members" | "status">;
   readonly events: NodeEvents;
-  readonly adminTransport: AdminTransport;
+  readonly adminTransport: NodeTransport;
   readonly credentials: Credentials | undefined;
   readonly diskSpace: (() => Promise<DiskSpace>) | undefined;
   /** Why nothing can be added to the store; undefined while it has room. */

@@ -5,7 +5,8 @@
 
 import * as v from "#included/valibot";
 import { UsageError } from "../../base/usage-error.js";
-import { AdminClient, type AdminTransport, UnsentError } from "../../client/admin-client.js";
+import { ClusterClient } from "../../client/cluster-client.js";
+import { type NodeTransport, UnsentError } from "../../client/node-transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { clusterHeaders } from "../cluster/cluster-check.js";
@@ -66,7 +67,7 @@ export class Discovery {
     const request = { method: "GET", path: "/v1/status" } as const;
     const replies = await Promise.all(
       pods.map(async (address) => {
-        const client = new AdminClient([address], this.#adminTransport(NO_IDENTITY));
+        const client = new ClusterClient([address], this.#adminTransport(NO_IDENTITY));
         return { address, reply: await client.send(request, timeout) };
       }),
     );
@@ -103,12 +104,12 @@ export class Discovery {
   }
 
   /** A client that sends only to these addresses, and whose requests a node of another cluster refuses. */
-  clientFor(addresses: readonly SocketAddress[], identity: bigint): AdminClient {
+  clientFor(addresses: readonly SocketAddress[], identity: bigint): ClusterClient {
     const adminTransport = this.#adminTransport(identity);
     const allowed = addresses.map(nameOf);
-    return new AdminClient([...addresses], async (node, request, timeout) => {
+    return new ClusterClient(addresses, async (node, request) => {
       if (!allowed.includes(nameOf(node))) throw new UnsentError("it has not shown that it belongs to this cluster");
-      return await adminTransport(node, request, timeout);
+      return await adminTransport(node, request);
     });
   }
 
@@ -117,7 +118,7 @@ export class Discovery {
     return members.some(({ raft }) => set.ordinalOf(raft) === set.ordinal);
   }
 
-  #adminTransport(identity: bigint): AdminTransport {
+  #adminTransport(identity: bigint): NodeTransport {
     const { client, cluster, login } = this.options;
     return viaMemberClient(client, () => ({ ...login(), ...clusterHeaders({ cluster, identity }) }));
   }

@@ -2,7 +2,7 @@
  * A client's connection to a cluster: requests of `/v1` and of etcd's JSON gateway, each to a member drawn at random.
  */
 
-import { authorization, type Login } from "../../../host/client/admin-client.js";
+import { authorization, type Login } from "../../../host/client/node-transport.js";
 import type { MemberOutcome } from "../../../host/port/cluster/forwarding.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Addressee, ServerContext } from "./context.js";

@@ -1,6 +1,6 @@
 /** A cluster of servers with its clients and its operator. Subclasses decide how the servers are deployed. */
 
-import { authorization } from "../../../host/client/admin-client.js";
+import { authorization } from "../../../host/client/node-transport.js";
 import { MemberRole } from "../../../host/core/abi.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import type { NodeStatus } from "../../../host/node/status.js";

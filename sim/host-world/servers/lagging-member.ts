@@ -3,7 +3,7 @@
  * and its users what the missed entries would have done.
  */
 
-import { authorization, type Login } from "../../../host/client/admin-client.js";
+import { authorization, type Login } from "../../../host/client/node-transport.js";
 import { APP, type ApiClient, base64 } from "./api-client.js";
 import type { Endpoint, ServerContext } from "./context.js";
 import type { ServerHost } from "./host.js";

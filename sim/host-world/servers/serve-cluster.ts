@@ -2,7 +2,7 @@
 
 import { UsageError } from "../../../host/base/usage-error.js";
 import { MEMBERS_PATH, type NewMember } from "../../../host/client/admin-body.js";
-import { AdminClient } from "../../../host/client/admin-client.js";
+import { ClusterClient } from "../../../host/client/cluster-client.js";
 import { BASE_HEADER } from "../../../host/client/headers.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
@@ -257,7 +257,7 @@ export class ServeCluster extends SimCluster {
     const runtime = simulatedRuntime(world.outside, this.root.random);
     const network = simulatedMemberClient(world, world.outside, (name) => this.names.resolve(name));
     for (;;) {
-      const client = new AdminClient(this.#addresses(), viaMemberClient(network, this.loginHeaders));
+      const client = new ClusterClient(this.#addresses(), viaMemberClient(network, this.loginHeaders));
       try {
         await reconcile(client, desired(), new Retrier(COMMAND_TIMEOUT_S, { runtime }));
         return;

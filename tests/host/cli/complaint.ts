@@ -2,7 +2,6 @@
 
 import { expect, vi } from "vitest";
 import { runCommand } from "../../../host/cli/program.js";
-import { identifyAs, logInAs } from "../../../host/client/admin-client.js";
 
 /** A port at which nobody answers, and a short timeout. */
 export const NOBODY = ["--node", "127.0.0.1:1", "--timeout", "1"];
@@ -35,8 +34,6 @@ export async function writtenBy(args: readonly string[], expected: number) {
   } finally {
     for (const write of writes) write.mockRestore();
     process.exitCode = exitCode;
-    identifyAs(undefined);
-    logInAs(undefined);
   }
   return written;
 }

@@ -11,7 +11,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { nodesOf } from "../../../host/cli/admin/flags.js";
 import { certificateOf } from "../../../host/cli/certs/certs-directory.js";
 import { listProcesses } from "../../../host/cli/process/process-table.js";
-import { nodeAdvice } from "../../../host/client/admin-client.js";
+import { nodeAdvice } from "../../../host/client/addresses.js";
 import { startServer } from "../../../host/server/start-server.js";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";

@@ -11,7 +11,6 @@ import { type Lifetime, untilTestEnds } from "./lifetime.js";
 
 export const MAIN = fileURLToPath(new URL("../../../dist/host/cli/main.js", import.meta.url));
 const PROGRAM = new URL("../../../dist/host/cli/program.js", import.meta.url).href;
-const CLIENT_OF_COMMANDS = new URL("../../../dist/host/client/admin-client.js", import.meta.url).href;
 
 /** Bound on waiting for a state, in ms: on a hang, not on speed. */
 const TIMEOUT_MS = 90_000;
@@ -187,7 +186,6 @@ function runHere(args: readonly string[], cwd = process.cwd()): Promise<Ran> {
     assertBuilt();
     // As it was built: its workers are files beside it.
     const { runCommand }: typeof import("../../../host/cli/program.js") = await import(PROGRAM);
-    const { logInAs }: typeof import("../../../host/client/admin-client.js") = await import(CLIENT_OF_COMMANDS);
     const before = { cwd: process.cwd(), exitCode: process.exitCode ?? 0 };
     const [stdout, stderr] = [capture(process.stdout), capture(process.stderr)];
     process.chdir(cwd);
@@ -196,7 +194,6 @@ function runHere(args: readonly string[], cwd = process.cwd()): Promise<Ran> {
       await runCommand(args);
       return { code: Number(process.exitCode ?? 0), stdout: stdout.text(), stderr: stderr.text() };
     } finally {
-      logInAs(undefined);
       process.chdir(before.cwd);
       process.exitCode = before.exitCode;
       stdout.end();

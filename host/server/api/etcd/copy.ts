@@ -120,6 +120,8 @@ class LeaseCopier {
     const granted = await this.#grant(id, ttl);
     this.#copied.add(id);
     this.#shortest = Math.min(this.#shortest, granted);
+    // Under a rate limit, the leases alone may take longer than the shortest lives.
+    await this.renew();
     return id;
   }
 
@@ -128,10 +130,11 @@ class LeaseCopier {
     const age = (performance.now() - this.#renewed) / MS_PER_SECOND;
     if (age < this.#shortest / 3) return;
     this.#renewed = performance.now();
-    const stream = this.#to.open(LeaseService, "LeaseKeepAlive");
-    for (const ID of this.#copied) stream.send({ ID });
-    stream.end();
-    for await (const _ of stream);
+    await this.#to.callMany(
+      LeaseService,
+      "LeaseKeepAlive",
+      [...this.#copied].map((ID) => ({ ID })),
+    );
   }
 
   async #grant(ID: bigint, TTL: number): Promise<number> {

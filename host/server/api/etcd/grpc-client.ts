@@ -7,8 +7,10 @@ import {
   type IncomingHttpHeaders,
   type SecureClientSessionOptions,
 } from "node:http2";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { DescMessage, DescMethod, DescService, MessageShape } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
+import { pauseAfter } from "../../../client/cluster-client.js";
 import { destroySoon } from "../../../port/net/http2/destroy.js";
 import { AuthService } from "../../api/etcd/messages.js";
 import { FrameReader, frameOf } from "../../grpc/frames.js";
@@ -22,6 +24,8 @@ const MAX_SESSION_MB = 4096;
 type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
 type ResponseOf<Type extends DescMethod> = MessageShape<Type["output"]>;
 
+/** The error of a call that a server has not begun, in etcd's words. */
+const RATE_LIMITED = "etcdserver: too many requests";
 const CLOSED = "the connection was closed";
 
 /** Both directions of a call. */
@@ -38,6 +42,8 @@ export class GrpcClient {
   #loss: string | undefined;
   /** The number of calls in flight. */
   #calls = 0;
+  #rateLimitMs = 0;
+  #onRateLimit: (() => void) | undefined;
 
   /** Sent with every call. */
   #headers: Readonly<Record<string, string>>;
@@ -68,6 +74,15 @@ export class GrpcClient {
   }
 
   /**
+   * From now on, a call that is refused as one too many is sent again, for up to `timeoutMs`.
+   * @param onFirst called before the first repetition
+   */
+  outlastRateLimits(timeoutMs: number, onFirst: () => void): void {
+    this.#rateLimitMs = timeoutMs;
+    this.#onRateLimit = onFirst;
+  }
+
+  /**
    * Logs in, so that all later calls are made as this user. Without a user, does nothing.
    * @param user "name:password"
    * @throws {RpcError}
@@ -88,13 +103,37 @@ export class GrpcClient {
     name: Name,
     request: RequestOf<MethodOf<Service, Name>>,
   ): Promise<ResponseOf<MethodOf<Service, Name>>> {
-    const stream = this.open(service, name);
-    stream.send(request);
-    stream.end();
-    let last: ResponseOf<MethodOf<Service, Name>> | undefined;
-    for await (const response of stream) last = response;
+    const last = (await this.callMany(service, name, [request])).at(-1);
     if (last === undefined) throw new RpcError(Code.INTERNAL, "the server answered with nothing");
     return last;
+  }
+
+  /**
+   * A call that sends all its requests at once.
+   * @throws {RpcError}
+   */
+  async callMany<Service extends DescService, Name extends MethodName<Service>>(
+    service: Service,
+    name: Name,
+    requests: readonly RequestOf<MethodOf<Service, Name>>[],
+  ): Promise<ResponseOf<MethodOf<Service, Name>>[]> {
+    const deadline = performance.now() + this.#rateLimitMs;
+    for (let attempts = 1; ; attempts++) {
+      const stream = this.open(service, name);
+      for (const request of requests) stream.send(request);
+      stream.end();
+      try {
+        const responses: ResponseOf<MethodOf<Service, Name>>[] = [];
+        for await (const response of stream) responses.push(response);
+        return responses;
+      } catch (error) {
+        const isRateLimited = error instanceof RpcError && error.message === RATE_LIMITED;
+        if (!isRateLimited || performance.now() + pauseAfter(attempts) >= deadline) throw error;
+      }
+      this.#onRateLimit?.();
+      this.#onRateLimit = undefined;
+      await sleep(pauseAfter(attempts));
+    }
   }
 
   /** A call with any number of requests and answers; iterating over it throws an {@link RpcError} if it fails. */

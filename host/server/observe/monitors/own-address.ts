@@ -5,7 +5,9 @@
 
 import { isIP } from "node:net";
 import * as v from "#included/valibot";
-import { AdminClient, type AdminTransport, usable } from "../../../client/admin-client.js";
+import { usable } from "../../../client/addresses.js";
+import { ClusterClient } from "../../../client/cluster-client.js";
+import type { NodeTransport } from "../../../client/node-transport.js";
 import { parseMemberAddress } from "../../../port/cluster/member-address.js";
 import { formatAddress, isWildcard, type SocketAddress } from "../../../transport/address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
@@ -21,7 +23,7 @@ export interface OwnAddressOptions {
   readonly cluster: string;
   readonly listen: SocketAddress;
   readonly http: SocketAddress;
-  readonly adminTransport?: AdminTransport;
+  readonly adminTransport: NodeTransport;
   /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
   readonly configured: () => string | undefined;
   /** @param command the command that corrects the address */
@@ -59,7 +61,7 @@ export class OwnAddressMonitor extends PeriodicMonitor {
 
   async #responsesAt(address: SocketAddress): Promise<boolean> {
     const { cluster, adminTransport, id } = this.#options;
-    const reply = await new AdminClient([address], adminTransport).send(
+    const reply = await new ClusterClient([address], adminTransport).send(
       { method: "GET", path: "/v1/status" },
       TIMEOUT_MS,
     );

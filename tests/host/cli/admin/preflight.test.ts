@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { checkNewMembers } from "../../../../host/cli/admin/preflight.js";
 import type { NewMember } from "../../../../host/client/admin-body.js";
-import { AdminClient } from "../../../../host/client/admin-client.js";
+import { ClusterClient } from "../../../../host/client/cluster-client.js";
+import { socketTransport } from "../../../../host/client/node-transport.js";
 import { HOST, type Member, startService } from "../../server/api/v1/http-fixture.js";
 
 const CLUSTER = [1, 2].map((id) => ({ id, raft: `h${id}:1`, http: `h${id}:2` }));
@@ -13,7 +14,9 @@ const SECONDS = 1;
 async function adding(http: string | undefined, seconds = SECONDS, id = 4): Promise<string> {
   const { node, port } = await startService({ members: CLUSTER });
   const wanted: NewMember = { id, raft: `h${id}:1`, http, role: "voter", witness: false, priority: 0 };
-  const problem = await checkNewMembers(new AdminClient([{ host: HOST, port }]), seconds, [wanted]).then(
+  const problem = await checkNewMembers(new ClusterClient([{ host: HOST, port }], socketTransport()), seconds, [
+    wanted,
+  ]).then(
     () => "none",
     (error: Error) => error.message,
   );
@@ -59,6 +62,6 @@ test("one with the identity of another cluster is refused, although name and mem
   const own = await startService({ members: CLUSTER, identity: () => 7n });
   const other = await startService({ id: 4, members, identity: () => 8n });
   const wanted = { id: 4, raft: "h4:1", http: `${HOST}:${other.port}`, role: "voter" } as const;
-  const checked = checkNewMembers(new AdminClient([{ host: HOST, port: own.port }]), 20, [wanted]);
+  const checked = checkNewMembers(new ClusterClient([{ host: HOST, port: own.port }], socketTransport()), 20, [wanted]);
   await expect(checked).rejects.toThrow("has the data of another cluster of this name");
 });

@@ -7,7 +7,6 @@ import { expect, onTestFinished, test } from "vitest";
 import { COMMANDS, loadCommand } from "../../../../host/cli/commands.js";
 import { httpAddress } from "../../../../host/cli/flags/flags.js";
 import { credentialFiles, expectNoTls } from "../../../../host/cli/flags/tls-flags.js";
-import { identifyAs, logInAs } from "../../../../host/client/admin-client.js";
 import { TestAuthority } from "../../transport/certificates.js";
 
 const HANDSHAKE = 22;
@@ -26,8 +25,6 @@ async function firstBytesOf(command: string, args: (port: number) => readonly st
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => {
     server.close();
-    identifyAs(undefined);
-    logInAs(undefined);
   });
   const listing = COMMANDS.find(({ name }) => name === command);
   if (listing === undefined) throw new RangeError(`there is no command ${command}`);

@@ -7,12 +7,13 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { askOnceServing, describeError } from "../../../../host/cli/import/import-servers.js";
+import { RateLimiter } from "../../../../host/port/net/rate-limiter.js";
 import { ELSEWHERE } from "../../../../host/server/api/etcd/errors.js";
 import { Code, RpcError } from "../../../../host/server/grpc/status.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
 import { TestAuthority } from "../../transport/certificates.js";
-import { complaintOf } from "../complaint.js";
+import { complaintOf, writtenBy } from "../complaint.js";
 
 test("names the permission that a user lacks, and the flag for a client that did not log in", async () => {
   const served = await ServedUsers.start();
@@ -81,4 +82,19 @@ test.each([
   const openSsl = `803CC875F17F0000:error:0A00045C:SSL routines:${said}:../openssl/record.c:1601:SSL alert number 116\n`;
   const error = new RpcError(Code.UNAVAILABLE, said.startsWith("ssl3") ? openSsl : said);
   expect(describeError(server, error)).toContain(told);
+});
+
+test("slows down for a rate limit of either server", async () => {
+  const [source, target] = await Promise.all([startServer(), startServer()]);
+  onTestFinished(() => Promise.all([source.stop(), target.stop()]).then(() => undefined));
+  for (let ID = 1; ID <= 3; ID++) {
+    await fetch(`${source.url}/v3/lease/grant`, { method: "POST", body: JSON.stringify({ ID, TTL: 600 }) });
+    await fetch(`${source.url}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: btoa(`${ID}`), lease: ID }) });
+  }
+  let count = 0;
+  const admits = vi.spyOn(RateLimiter.prototype, "admits").mockImplementation(() => count++ % 2 === 1);
+  onTestFinished(() => admits.mockRestore());
+  const { stderr, stdout } = await writtenBy(["import", source.url, "--node", target.url], 0);
+  expect(stdout).toContain("3 keys and 3 leases");
+  expect(stderr.match(/slowing down/g)).toHaveLength(2);
 });

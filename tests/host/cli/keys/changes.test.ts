@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { httpAddress } from "../../../../host/cli/flags/flags.js";
 import { changesOf } from "../../../../host/cli/keys/changes.js";
-import { logInAs } from "../../../../host/client/admin-client.js";
-import { KeyClient } from "../../../../host/client/key-client.js";
+import { ClusterClient } from "../../../../host/client/cluster-client.js";
+import { loginHeaders, socketTransport } from "../../../../host/client/node-transport.js";
 import { AuthService } from "../../../../host/server/api/etcd/messages.js";
 import { AS_ROOT, ServedUsers } from "../../server/auth/served-users.js";
 
@@ -15,10 +15,9 @@ test("a client that may no longer read the keys is told so", async () => {
   const told = vi.spyOn(process.stderr, "write");
   onTestFinished(() => {
     told.mockRestore();
-    logInAs(undefined);
   });
-  logInAs({ name: "ann", password: "ann" });
-  const changes = changesOf(new KeyClient([httpAddress(served.url)], 5), { key: "a" }, 1);
+  const transport = socketTransport({ headers: loginHeaders({ name: "ann", password: "ann" }) });
+  const changes = changesOf(new ClusterClient([httpAddress(served.url)], transport), { key: "a" }, 1);
   expect(await changes.next()).toMatchObject({ value: [{ event: "put", key: "a" }] });
   await served.client(AS_ROOT).call(AuthService, "UserRevokeRole", { name: "ann", role: "ann" });
   await expect(changes.next()).rejects.toThrow('"ann" may not read the key "a"');

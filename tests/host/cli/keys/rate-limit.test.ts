@@ -1,24 +1,26 @@
-/** The commands for keys behind a rate limit, which refuses every second request. */
+/** The commands behind a rate limit, which refuses every second request. */
 
 import { once } from "node:events";
 import { createServer, request as forward } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as entries from "../../../../host/cli/keys/entries.js";
 import { startServer } from "../../../../host/server/start-server.js";
-import { complaintOf, responseOf } from "../complaint.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { complaintOf, responseOf, writtenBy } from "../complaint.js";
 
 const BUSY = JSON.stringify({ error: "busy", message: "try again in a moment", definite: true });
 
 /** A server, and the flags that reach it directly and through the limit. */
-async function limitedServer(isRefused = (count: number) => count % 2 === 0) {
+async function limitedServer(isRefused = (count: number) => count % 2 === 0, membersStatus = 403) {
   const server = await startServer({});
   onTestFinished(() => server.stop());
   let count = 0;
   const proxy = createServer((request, response) => {
     const { headers, method, url = "" } = request;
     // With the list of members, a command would find its way round the limit.
-    if (url.startsWith("/v1/members")) return void response.writeHead(403).end(BUSY);
+    if (url.startsWith("/v1/members")) return void response.writeHead(membersStatus).end(BUSY);
     if (isRefused(count++)) return void response.writeHead(429).end(BUSY);
     const passed = forward(server.url + url, { headers, method, agent: false }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers)),
@@ -41,6 +43,17 @@ function readOnce(): () => string {
 test("lock runs its job", async () => {
   const { limited } = await limitedServer();
   await responseOf(["lock", ...limited, "--ttl", "600", "report", "--", process.execPath, "--eval", ""]);
+});
+
+test("lock does not spend its --timeout on the list of members", async () => {
+  const { limited } = await limitedServer(() => false, 429);
+  await responseOf(["lock", ...limited, "--timeout", "1", "report", "--", process.execPath, "--eval", ""]);
+});
+
+test("backup writes its file", async () => {
+  const { limited } = await limitedServer((count) => count < 3);
+  const { stdout } = await writtenBy(["backup", join(temporaryDirectory(), "file"), ...limited], 0);
+  expect(stdout).toContain("has the state up to index");
 });
 
 test("lock does not count its wait for a lease against that lease", async () => {

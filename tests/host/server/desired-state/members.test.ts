@@ -31,7 +31,7 @@ function step(desired: DesiredState, members: MembersBody): string {
   const next = desired(members);
   if (next.kind === "done") return "done";
   if (next.kind === "wait") return `wait: ${next.why}`;
-  const { body, method, path } = next.request;
+  const { json: body, method, path } = next.request;
   return `${method} ${path}${body === undefined ? "" : ` ${JSON.stringify(body)}`}`;
 }
 

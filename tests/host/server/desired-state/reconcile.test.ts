@@ -3,7 +3,8 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { AdminClient } from "../../../../host/client/admin-client.js";
+import { ClusterClient } from "../../../../host/client/cluster-client.js";
+import { socketTransport } from "../../../../host/client/node-transport.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
 import { absent, present } from "../../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, readMembers, reconcile } from "../../../../host/server/desired-state/reconcile.js";
@@ -44,7 +45,7 @@ async function deadNode(): Promise<SocketAddress> {
 test("one of the nodes that are named is enough, and is asked first from then on", async () => {
   const { node, port } = await startService({ members: THREE });
   const removed = await startPeer((_, response) => refuse(response, 503, "no leader", true));
-  const client = new AdminClient([await deadNode(), removed.address, { host: HOST, port }]);
+  const client = new ClusterClient([await deadNode(), removed.address, { host: HOST, port }], socketTransport());
   const { changes } = await reconcile(client, present([FOURTH]), new Retrier(SECONDS));
   expect(changes).toBe(1);
   expect(node.changes).toHaveLength(1);
@@ -53,7 +54,7 @@ test("one of the nodes that are named is enough, and is asked first from then on
 
 test("a late copy of a request does not add a member again that has been removed since", async () => {
   const { node, port } = await startService({ members: THREE });
-  const client = new AdminClient([{ host: HOST, port }]);
+  const client = new ClusterClient([{ host: HOST, port }], socketTransport());
   const send = vi.spyOn(client, "send");
   await reconcile(client, present([FOURTH]), new Retrier(SECONDS));
   await reconcile(client, absent([FOURTH.id]), new Retrier(SECONDS));
@@ -67,7 +68,7 @@ test("a new voter that lags is waited for, and nobody is told to do what the com
   const { node, port } = await startService({ members: THREE });
   node.troubles.push(new NotCaughtUpError());
   const told: string[] = [];
-  const client = new AdminClient([{ host: HOST, port }]);
+  const client = new ClusterClient([{ host: HOST, port }], socketTransport());
   await reconcile(client, present([FOURTH]), new Retrier(SECONDS, { report: (what) => told.push(what) }));
   expect(told[1]).toBe(`the new voter has not caught up yet. Trying again for up to ${SECONDS} s`);
 });
@@ -80,7 +81,9 @@ test("a node that was removed still knows the others", async () => {
     if (request.url !== "/v1/members?consistency=local") refuse(response, 503, "no leader", true);
     else response.end(JSON.stringify({ ...body, members: others.map((one) => ({ ...one, http: `${HOST}:${port}` })) }));
   });
-  expect((await readMembers(new AdminClient([removed.address]), new Retrier(SECONDS))).leader).toBe(1);
+  expect(
+    (await readMembers(new ClusterClient([removed.address], socketTransport()), new Retrier(SECONDS))).leader,
+  ).toBe(1);
 });
 
 test("a member's address that leads to another cluster by now gets no change", async () => {
@@ -88,7 +91,11 @@ test("a member's address that leads to another cluster by now gets no change", a
   const members = [{ id: 1, raft: "h1:1", http: `${HOST}:${other.port}` }, ...THREE.slice(1)];
   const own = await startService({ id: 2, members, identity: () => 7n, requestTimeout: 100 });
   own.node.leader = 0;
-  const pursued = reconcile(new AdminClient([{ host: HOST, port: own.port }]), absent([3]), new Retrier(1));
+  const pursued = reconcile(
+    new ClusterClient([{ host: HOST, port: own.port }], socketTransport()),
+    absent([3]),
+    new Retrier(1),
+  );
   await expect(pursued).rejects.toThrow("not done after 1 s");
   expect(other.node.changes).toEqual([]);
 });
@@ -98,7 +105,7 @@ test("a node that waits to be added is no one to ask", async () => {
     if (request.url !== "/v1/members?consistency=local") refuse(response, 503, "no leader", true);
     else response.end('{"index":0,"committed":true,"joint":false,"leader":0,"term":0,"members":[]}');
   });
-  await expect(readMembers(new AdminClient([waiting.address]), new Retrier(1))).rejects.toThrow(
+  await expect(readMembers(new ClusterClient([waiting.address], socketTransport()), new Retrier(1))).rejects.toThrow(
     "not been added to a cluster yet: name a member",
   );
 });
@@ -106,7 +113,7 @@ test("a node that waits to be added is no one to ask", async () => {
 test("what passes is waited for", async () => {
   const { node, port } = await startService({ members: THREE });
   node.troubles.push(new ChangePendingError(), new BusyError(), new ChangePendingError());
-  const client = new AdminClient([{ host: HOST, port }]);
+  const client = new ClusterClient([{ host: HOST, port }], socketTransport());
   const { members } = await reconcile(client, absent([2]), new Retrier(SECONDS));
   expect(members.members.map(({ id }) => id)).toEqual([1, 3]);
 });
@@ -114,14 +121,18 @@ test("what passes is waited for", async () => {
 test("a change that is not committed yet is not done yet", async () => {
   const { node, port } = await startService({ members: THREE });
   node.pending = true;
-  const pursued = reconcile(new AdminClient([{ host: HOST, port }]), absent([9]), new Retrier(1));
+  const pursued = reconcile(new ClusterClient([{ host: HOST, port }], socketTransport()), absent([9]), new Retrier(1));
   await expect(pursued).rejects.toThrow(/^not done after 1 s: waiting for a majority to accept the change$/);
 });
 
 test("what does not pass ends it, with the reason", async () => {
   const { node, port } = await startService({ members: THREE });
   node.troubles.push(new NoVoterError());
-  const pursued = reconcile(new AdminClient([{ host: HOST, port }]), absent([2]), new Retrier(SECONDS));
+  const pursued = reconcile(
+    new ClusterClient([{ host: HOST, port }], socketTransport()),
+    absent([2]),
+    new Retrier(SECONDS),
+  );
   await expect(pursued).rejects.toThrow(new NoVoterError().message);
 });
 
@@ -131,8 +142,8 @@ test("what may have been done is not asked of another node before it has been lo
     if (request.method === "GET") refuse(response, 503, "no leader", true);
     else request.socket.destroy();
   });
-  const client = new AdminClient([losing.address, { host: HOST, port }]);
-  const reply = await client.send({ method: "POST", path: "/v1/transfer", body: {} });
+  const client = new ClusterClient([losing.address, { host: HOST, port }], socketTransport());
+  const reply = await client.send({ method: "POST", path: "/v1/transfer", json: {} });
   expect(reply).toMatchObject({ kind: "silent" });
   expect(node.leader).toBe(1);
 });
@@ -149,11 +160,13 @@ test("what is waited for is said once, whatever else happens and however its num
 
 test("no response at all is told with a hint, and so is a response that is none", async () => {
   const dead = await deadNode();
-  await expect(readMembers(new AdminClient([dead]), new Retrier(1))).rejects.toThrow(
+  await expect(readMembers(new ClusterClient([dead], socketTransport()), new Retrier(1))).rejects.toThrow(
     /no node answers.*name one that runs with --node/,
   );
   const other = await startPeer((_, response) => response.end('{"hello": "world"}'));
-  await expect(readMembers(new AdminClient([other.address]), new Retrier(1))).rejects.toThrow("is it another program?");
+  await expect(readMembers(new ClusterClient([other.address], socketTransport()), new Retrier(1))).rejects.toThrow(
+    "is it another program?",
+  );
 });
 
 test("a new node's silence is reported only when it lasts", async () => {
@@ -172,6 +185,6 @@ test("a new node's silence is reported only when it lasts", async () => {
   attempts.begins("adding");
   const silent: DesiredState = () =>
     now < 4000 ? { kind: "wait", why: "silent", isUsualAtFirst: true } : { kind: "done" };
-  await reconcile(new AdminClient([{ host: HOST, port }]), silent, attempts);
+  await reconcile(new ClusterClient([{ host: HOST, port }], socketTransport()), silent, attempts);
   expect(toldAt.get("silent")).toBeGreaterThanOrEqual(2000);
 });

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Logger } from "#included/pino";
+import { socketTransport } from "../../../../host/client/node-transport.js";
 import { Joining } from "../../../../host/server/lifecycle/joining.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
@@ -14,6 +15,7 @@ test("learns the members from any node that responds, and says once who does not
     learn = resolve;
   });
   const joining = new Joining({
+    adminTransport: socketTransport(),
     nodes: [
       { host: HOST, port: 1 },
       { host: HOST, port },

@@ -1,6 +1,7 @@
 /** The warning of a node whose members have a wrong address for it. */
 
 import { expect, test } from "vitest";
+import { socketTransport } from "../../../../host/client/node-transport.js";
 import { OwnAddressMonitor, type OwnAddressOptions } from "../../../../host/server/observe/monitors/own-address.js";
 import { formatCluster } from "../../../../host/transport/tcp/hello.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
@@ -17,6 +18,7 @@ async function told(
   const lines: string[] = [];
   let now: string | undefined;
   const watch = new OwnAddressMonitor({
+    adminTransport: socketTransport(),
     id: 3,
     cluster: formatCluster(0xabcn),
     listen: at(HOST, 8213),

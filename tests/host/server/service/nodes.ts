@@ -3,7 +3,6 @@
 import { onTestFinished } from "vitest";
 import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-directory.js";
-import { identifyAs } from "../../../../host/client/admin-client.js";
 import type { ServerConfig } from "../../../../host/server/config.js";
 import { Server } from "../../../../host/server/server.js";
 import { Clock, ignorePauses } from "../../../support/clocks.js";
@@ -47,11 +46,7 @@ export class Nodes extends InProcessCluster<Server> {
     ignorePauses();
     super(members.length, new Clock(20));
     // This runs before the directory is removed.
-    onTestFinished(async () => {
-      await this.stopAll();
-      // A node with certificates has this process speak TLS, and other tests run in it.
-      identifyAs(undefined);
-    });
+    onTestFinished(() => this.stopAll());
   }
 
   async start(id: number, overrides: Partial<ServerConfig> = {}): Promise<Server> {
@@ -94,7 +89,6 @@ export class Nodes extends InProcessCluster<Server> {
       clientBytes: this.options.clientBytes,
       ...overrides,
     });
-    if (node.tls.dialing !== undefined) identifyAs(node.tls.dialing);
     await node.start();
     return this.started(id, node);
   }

@@ -1,12 +1,15 @@
-/** The retries of the commands for keys. */
+/** The retries of the commands. */
 
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { type AddressInfo, Socket } from "node:net";
+import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { runAfter } from "../../../host/base/next-tick.js";
-import { KeyClient } from "../../../host/client/key-client.js";
+import { ClusterClient } from "../../../host/client/cluster-client.js";
+import { socketTransport } from "../../../host/client/node-transport.js";
+import { openStream } from "../../../host/client/streams.js";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
 import { ignorePauses, until } from "../../support/clocks.js";
 import { longTest } from "../../support/extent.js";
@@ -37,7 +40,11 @@ test("a large write may use the whole time limit", async () => {
   });
   await new Promise<void>((resolve) => slow.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void slow.close());
-  const client = new KeyClient([{ host: "127.0.0.1", port: (slow.address() as AddressInfo).port }], 1);
+  const client = new ClusterClient(
+    [{ host: "127.0.0.1", port: (slow.address() as AddressInfo).port }],
+    socketTransport(),
+    { timeout: 1000 },
+  );
   expect(String(await client.bytes({ method: "PUT", path: "/", body: new Uint8Array(100_000) }))).toBe("stored");
 });
 
@@ -60,6 +67,41 @@ test("a write is not tried again when there is no time for a response", async ()
   expect(Math.min(...granted)).toBeGreaterThanOrEqual(100);
 });
 
+describe("a write", () => {
+  const WRITE = { method: "PUT", path: "/" } as const;
+  const error = (definite: boolean) => JSON.stringify({ error: "no leader", message: "no leader", definite });
+
+  /** Nodes that each give one response. Status 0 hangs up. */
+  function nodesWith(...responses: (readonly [status: number, body?: string])[]) {
+    const asked: number[] = [];
+    const nodes = responses.map((_, port) => ({ host: "node", port }));
+    const client = new ClusterClient(nodes, async ({ port }) => {
+      asked.push(port);
+      const [statusCode, body = "{}"] = responses[port] ?? [0];
+      if (statusCode === 0) throw new Error("socket hang up");
+      return Object.assign(Readable.from([Buffer.from(body)]), { statusCode });
+    });
+    return { asked, client };
+  }
+
+  test.each([
+    [503, error(true)],
+    [429, error(true)],
+    [429, "<html>"],
+    [404, "<html>"],
+  ])("goes to the next node after %i %s, in one round as in many", async (status, body) => {
+    expect(await nodesWith([status, body], [200]).client.send(WRITE)).toMatchObject({ kind: "done" });
+    expect(String(await nodesWith([status, body], [200]).client.bytes(WRITE))).toBe("{}");
+  });
+
+  test.each([0, 502])("may have been done after status %i, although another node has refused it", async (status) => {
+    const { asked, client } = nodesWith([503, error(true)], [status, "<html>"], [200]);
+    expect(await client.send(WRITE)).toMatchObject({ kind: "silent", mayBeDone: true });
+    await expect(client.bytes(WRITE)).rejects.toMatchObject({ kind: "outcome unknown" });
+    expect(asked).toEqual([0, 1, 0, 1]);
+  });
+});
+
 describe("a client that fails over in time", () => {
   const READ = { method: "GET", path: "/" } as const;
   const refusal = (error: string) => JSON.stringify({ error, message: error, definite: true });
@@ -73,7 +115,7 @@ describe("a client that fails over in time", () => {
       onTestFinished(() => void server.close().closeAllConnections());
       return { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
     };
-    const client = new KeyClient(await Promise.all([0, 1, 2].map(listen)), 600);
+    const client = new ClusterClient(await Promise.all([0, 1, 2].map(listen)), socketTransport(), { timeout: 600_000 });
     client.failOverInTime(2);
     const allClosed = () => until(() => asked.every(({ request }) => request.socket.destroyed));
     return { allClosed, asked, client, nth: (index: number) => until(() => asked[index]) };
@@ -114,7 +156,7 @@ describe("a client that fails over in time", () => {
 
   test("keeps the stream that has won", async () => {
     const { client, nth } = await threeNodes();
-    const opened = client.stream(READ, 60_000);
+    const opened = openStream(client, "/", 60_000);
     const [first, second] = [await nth(0), await nth(1)];
     second.response.flushHeaders();
     const stream = await opened;
@@ -125,7 +167,7 @@ describe("a client that fails over in time", () => {
 
   longTest("gives a probe more time on a slow link, and ends it with its stream", async () => {
     const { allClosed, asked, client, nth } = await threeNodes();
-    const opened = client.stream(READ, 600_000);
+    const opened = openStream(client, "/", 600_000);
     await nth(2);
     (await nth(0)).response.flushHeaders();
     const stream = await opened;
