@@ -1,8 +1,9 @@
 /** A lease that is renewed while it is held, and whose holder learns when it may end. */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import { type ClusterClient, STUBBORN } from "../../client/cluster-client.js";
+import { EVENT_LOOP } from "../../node/runtime.js";
 import { grantLease, renewLease, revokeLease } from "./leases.js";
 
 /** A lease is renewed after this part of its time. If that fails for as long again, it counts as lost. The rest of the
@@ -53,7 +54,7 @@ export class HeldLease {
    */
   async release(): Promise<void> {
     this.#released.abort();
-    await revokeLease(this.client, this.id, { within: this.ttl, ...STUBBORN });
+    await revokeLease(this.client, this.id, { ...STUBBORN, within: this.ttl });
   }
 
   async #hold(): Promise<string> {
@@ -61,17 +62,28 @@ export class HeldLease {
     const part = this.ttl * PART;
     for (;;) {
       // The part counts from the latest request, because its response may have been slow.
-      await sleep(Math.max(0, this.left - (this.ttl - part)), undefined, { signal }).catch(() => undefined);
+      await sleep(EVENT_LOOP, Math.max(0, this.left - (this.ttl - part)), signal);
       if (signal.aborted) return "it was released";
-      const askedAt = performance.now();
-      const within = this.#until - askedAt - part;
+      const within = this.left - part;
       if (within <= 0) return "this process could not renew it in time";
-      try {
-        await renewLease(this.client, this.id, { within, ...STUBBORN });
-      } catch (error) {
-        return reasonOf(error);
-      }
-      this.#until = askedAt + this.ttl;
+      const problem = await this.#renew(within);
+      if (problem !== undefined) return problem;
     }
+  }
+
+  /**
+   * Renews the lease. The time limit has a timer of its own, because a client's limits only measure silence.
+   * @returns why that has failed; undefined if it has succeeded
+   */
+  async #renew(within: number): Promise<string | undefined> {
+    const askedAt = performance.now();
+    const ended = new AbortController();
+    const { signal } = ended;
+    const renewed = renewLease(this.client, this.id, { ...STUBBORN, within, signal }).then(() => undefined, reasonOf);
+    const late = sleep(EVENT_LOOP, within, signal).then(() => "no node has renewed it in time");
+    const problem = await Promise.race([renewed, late]);
+    ended.abort();
+    if (problem === undefined) this.#until = askedAt + this.ttl;
+    return problem;
   }
 }

@@ -85,7 +85,8 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   ended.then(stop, stop);
   const kill: Child["kill"] = (signal) => {
     isInterrupted = true;
-    job.kill(signal);
+    if (signal === "SIGKILL") job.kill();
+    else job.terminate();
   };
   return { ended, kill };
 }
@@ -97,9 +98,9 @@ async function endJob(job: Job, terminateAfter: number, killAfter: number): Prom
   for (let round = 0, pids = job.scan(); pids.size > 0; round++, pids = job.scan()) {
     const waited = performance.now() - begun;
     if (round === QUIET_POLLS) tell(`waiting for the command's remaining processes: ${[...pids].join(", ")}`);
-    if (waited >= killAfter) job.kill("SIGKILL");
+    if (waited >= killAfter) job.kill();
     // Only once, because a cleanup may start further processes.
-    else if (waited >= terminateAfter && !isTerminated) job.kill("SIGTERM");
+    else if (waited >= terminateAfter && !isTerminated) job.terminate();
     isTerminated = waited >= terminateAfter;
     await sleep(POLL_MS);
   }

@@ -9,6 +9,9 @@
 
 import { listProcesses } from "./process-table.js";
 
+/** A process of another user cannot be killed, and may start new ones for ever. */
+const MAX_KILL_ROUNDS = 100;
+
 export class Job {
   /** The identities of the processes that were found so far. They stay part of the job when their parent ends. */
   readonly #known = new Set<string>();
@@ -40,15 +43,27 @@ export class Job {
   }
 
   /** Signals the job's processes. None gets SIGTERM twice, which many programs take as an order to skip their cleanup. */
-  kill(signal: "SIGTERM" | "SIGKILL"): void {
-    for (const pid of this.scan()) {
-      if (signal === "SIGTERM" && this.#terminated.has(pid)) continue;
-      this.#terminated.add(pid);
+  terminate(): void {
+    this.#signal("SIGTERM", this.#terminated);
+  }
+
+  /** Kills the job's processes, and those that they have started since they were found. */
+  kill(): void {
+    const killed = new Set<number>();
+    for (let round = 0; round < MAX_KILL_ROUNDS && this.#signal("SIGKILL", killed); round++);
+  }
+
+  /** Signals the processes that are not in `done`, and adds them. Returns whether there were any. */
+  #signal(signal: NodeJS.Signals, done: Set<number>): boolean {
+    const pids = [...this.scan()].filter((pid) => !done.has(pid));
+    for (const pid of pids) {
+      done.add(pid);
       try {
         process.kill(pid, signal);
       } catch {
         // It has ended, or belongs to another user.
       }
     }
+    return pids.length > 0;
   }
 }
