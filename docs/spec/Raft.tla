@@ -333,6 +333,11 @@ StepDown(n) == /\ IsUp(n)
                /\ Remembers(n, Follow(node[n], node[n].term, Nobody))
                /\ Quietly
 
+(* The host ends a leader's term.                                                                                     *)
+EndTerm(n) == /\ IsUp(n) /\ node[n].role = "leader"
+              /\ Remembers(n, Follow(node[n], node[n].term + 1, Nobody))
+              /\ Quietly
+
 (* A client's command [3.5].                                                                                          *)
 Propose(n) == /\ IsUp(n) /\ node[n].role = "leader"
               /\ Remembers(n, Extend(node[n], Command(node[n].term)))
@@ -522,7 +527,7 @@ Sendable(n) ==
 
 Next ==
   \E n \in Nodes :
-    \/ ElectionTimeout(n) \/ BecomeCandidate(n) \/ BecomeLeader(n) \/ StepDown(n) \/ Propose(n)
+    \/ ElectionTimeout(n) \/ BecomeCandidate(n) \/ BecomeLeader(n) \/ StepDown(n) \/ EndTerm(n) \/ Propose(n)
     \/ node[n].role = "leader" /\
          \E voters, outgoing, learners, witnesses \in SUBSET Nodes :
            Reconfigure(n, Configuration(voters, outgoing, learners, witnesses))

@@ -62,6 +62,7 @@ Input(n) ==
   CASE L.event = "receive"          -> Receive(n, L.message)
     [] L.event = "election timeout" -> ElectionTimeout(n) \/ Stutter
     [] L.event = "heartbeat"        -> StepDown(n) \/ Stutter
+    [] L.event = "end term"         -> EndTerm(n) \/ Stutter
     [] L.event = "propose"          -> Propose(n) \/ Stutter
     [] L.event = "reconfigure"      -> Reconfigure(n, L.configuration) \/ Stutter
     [] L.event = "save"             -> \/ SaveSnapshot(n, L.disk.snapshot)

@@ -162,7 +162,17 @@ const MIXES = {
   /** Nodes without payloads vote, while nodes with payloads join and leave. */
   witnesses: {
     faults: ["membership", "alone", "oneway", "timer", "crash", "durability", "query", "snapshot"],
-    weights: { membership: 20, alone: 20, oneway: 20, timer: 40, crash: 20, restart: 60, leaderQuery: 40, query: 20 },
+    weights: {
+      membership: 20,
+      alone: 20,
+      oneway: 20,
+      timer: 40,
+      crash: 20,
+      restart: 60,
+      leaderQuery: 40,
+      query: 20,
+      endTerm: 2,
+    },
     nodes: [3, 3, 4, 5],
     memberships: ["witness"],
     capacities: [HASTY, { ...HASTY, leaseDrift: 200 }],
@@ -171,7 +181,7 @@ const MIXES = {
   /** Constant leadership transfers, with lease reads. */
   "handing over": {
     faults: ["transfer", "query", "alone", "drop", "durability", "timer"],
-    weights: { transfer: 60, query: 40, leaderQuery: 200, alone: 6, timer: 20, durable: 500, time: 90 },
+    weights: { transfer: 60, query: 40, leaderQuery: 200, alone: 6, timer: 20, durable: 500, time: 90, endTerm: 4 },
     nodes: [2, 3, 3, 5],
     memberships: ["voters"],
     capacities: [ROOMY_CAPACITY, { ...PUNCTUAL, leaseDrift: 200 }, { ...ROOMY_CAPACITY, leaseDrift: 500 }],
@@ -180,7 +190,17 @@ const MIXES = {
   /** Constant snapshots, and no entries kept after them. */
   snapshots: {
     faults: ["snapshot", "alone", "oneway", "crash", "drop", "duplicate", "reorder", "durability", "timer", "read"],
-    weights: { snapshot: 200, alone: 10, oneway: 10, crash: 20, restart: 60, timer: 20, heal: 20, durable: 500 },
+    weights: {
+      snapshot: 200,
+      alone: 10,
+      oneway: 10,
+      crash: 20,
+      restart: 60,
+      timer: 20,
+      heal: 20,
+      durable: 500,
+      endTerm: 4,
+    },
     nodes: [2, 3, 3, 5],
     memberships: ["voters", "voters", "learner"],
     capacities: [TINY_CAPACITY, HASTY, { ...HASTY, keepEntries: 5 }],
@@ -190,7 +210,17 @@ const MIXES = {
    * durable. */
   "late terms": {
     faults: ["snapshot", "crash", "durability", "alone", "oneway", "drop"],
-    weights: { snapshot: 400, durable: 50, crash: 10, restart: 100, alone: 30, oneway: 30, heal: 30, time: 20 },
+    weights: {
+      snapshot: 400,
+      durable: 50,
+      crash: 10,
+      restart: 100,
+      alone: 30,
+      oneway: 30,
+      heal: 30,
+      time: 20,
+      endTerm: 2,
+    },
     nodes: [2],
     memberships: ["learner"],
     capacities: [HASTY],
@@ -199,7 +229,17 @@ const MIXES = {
   /** Groups become quiescent whenever there is nothing to do, which is often. */
   resting: {
     faults: ["alone", "drop", "crash", "timer", "query", "transfer", "durability"],
-    weights: { propose: 20, time: 200, drop: 10, alone: 4, crash: 4, restart: 40, query: 10, leaderQuery: 10 },
+    weights: {
+      propose: 20,
+      time: 200,
+      drop: 10,
+      alone: 4,
+      crash: 4,
+      restart: 40,
+      query: 10,
+      leaderQuery: 10,
+      endTerm: 2,
+    },
     nodes: [2, 3, 3, 5],
     memberships: ["voters", "voters", "learner"],
     capacities: [

@@ -18,7 +18,7 @@ export const REQUIRED_PROBES: readonly string[] = [
   ...["reads", "truncations", "compactions", "chunksRead", "chunksWritten", "snapshots", "installs"],
   ...["readsAnswered", "readsRefused", "readsByLease", "readsAtDeposedLeaders"],
   ...["STALE_DURABLE", "restartsBehindSnapshot"],
-  ...["jointsEntered", "jointsLeft", "promotions", "transfersCompleted"],
+  ...["jointsEntered", "jointsLeft", "promotions", "transfersCompleted", "termsEnded"],
   // The effects of the rarer faults.
   ...["lostInBursts", "lostByKind", "overflows", "otherVersions", "refused"],
   ...["heldUp", "arrivedInLaterTerm", "disksLost"],

@@ -104,6 +104,7 @@ function drawRarer(random: Random): Fault[] {
 
 function drawWeights(nodes: number, random: Random): Weights {
   const weights = Object.entries(SWARM_WEIGHTS).map(([draw, weight]) => {
+    if (weight === 0) return [draw, 0];
     const drives = DRIVING.some((driving) => driving === draw);
     const factors = drives ? DRIVING_FACTORS : draw === "time" ? TIME_FACTORS : FACTORS;
     const much = drives && nodes >= MANY_NODES ? MORE_DRIVING : 1;

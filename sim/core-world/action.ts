@@ -33,6 +33,7 @@ export const Action = {
   CORRUPT: 27,
   RATE: 28,
   LOSE_DISK: 29,
+  END_TERM: 30,
 } as const;
 export type Action = (typeof Action)[keyof typeof Action];
 
@@ -58,6 +59,7 @@ const WORDS: Readonly<Record<Action, (a: number, b: number) => string>> = {
   [Action.READ]: (node, kind) => `ask ${node} for a read of kind ${kind}`,
   [Action.RECONFIGURE]: (node, length) => `propose a configuration of ${length} bytes on ${node}`,
   [Action.TRANSFER]: (node, target) => `let ${node} hand over to ${target === 0 ? "the best" : target}`,
+  [Action.END_TERM]: (node) => `end the term of ${node}`,
   [Action.SNAPSHOT]: (node) => `take a snapshot on ${node}`,
   [Action.TELL]: (node) => `tell ${node} that its snapshot is durable`,
   [Action.INSTALL]: (node) => `make the snapshot that ${node} received durable`,

@@ -102,6 +102,7 @@ const SIMPLE: Readonly<Record<string, string>> = {
   FLUSH: "is flushed",
   RESTART: "restarts",
   LOSE_DISK: "is lost with its disk",
+  END_TERM: "is told to end its term",
   SNAPSHOT: "takes a snapshot",
   TELL: "its core is told of the snapshot",
   INSTALL: "makes the snapshot that came in durable",

@@ -80,6 +80,7 @@ const schemas = [
   v.object({ do: v.literal("READ"), node, kind: whole, client: v.optional(whole), key: v.optional(whole) }),
   v.object({ do: v.literal("RECONFIGURE"), node, configuration: base64 }),
   v.object({ do: v.literal("TRANSFER"), node, target: whole }),
+  v.object({ do: v.literal("END_TERM"), node }),
   v.object({ do: v.literal("SNAPSHOT"), node }),
   v.object({ do: v.literal("TELL"), node }),
   v.object({ do: v.literal("INSTALL"), node }),

@@ -29,4 +29,6 @@ export class WorldCounts {
   changesTaken = 0;
   /** Transfers that leaders accepted. */
   transfersTaken = 0;
+  /** Terms that a host ended. */
+  termsEnded = 0;
 }

@@ -222,6 +222,15 @@ export class World extends Cluster {
     return this.done(node, status);
   }
 
+  /** Ends a leader's term, as a host does after it has replaced a snapshot that it was sending. */
+  endTerm(node: SimNode): number {
+    if (this.tap !== null) this.note({ do: "END_TERM", node: node.id });
+    this.begin(Action.END_TERM, node.id, 0);
+    const status = node.endTerm();
+    if (status >= 0) this.counts.termsEnded++;
+    return this.done(node, status);
+  }
+
   // Snapshots.
 
   /** Saves the state machine durably; the core does not know of it yet. False if that is not possible now. */

@@ -121,6 +121,9 @@ class WasmNode implements NodeUnderTest {
   transfer(now: number, target: number): number {
     return this.#respond(this.#node.transfer(now, target));
   }
+  endTerm(now: number): number {
+    return this.#respond(this.#node.endTerm(now));
+  }
   snapshot(index: number, term: number, configuration: Uint8Array): number {
     return this.#respond(this.#node.snapshot(index, term, configuration));
   }

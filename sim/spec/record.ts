@@ -35,6 +35,7 @@ const EVENTS: Partial<Record<Step["do"], SpecEvent>> = {
   CLOSE: "propose",
   ECHO: "propose",
   RECONFIGURE: "reconfigure",
+  END_TERM: "end term",
   SNAPSHOT: "save",
   INSTALL: "keep",
   LOSE: "lose",

@@ -36,6 +36,7 @@ export type SpecEvent =
   | "heartbeat"
   | "propose"
   | "reconfigure"
+  | "end term"
   | "other"
   | "save"
   | "keep"

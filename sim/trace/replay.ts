@@ -227,6 +227,9 @@ export class Replay {
         return works;
       case "RECONFIGURE":
         return this.#reconfigure(node, toBytes(step.configuration));
+      case "END_TERM":
+        world.endTerm(node);
+        return true;
       case "TRANSFER":
         world.transfer(node, step.target);
         return true;

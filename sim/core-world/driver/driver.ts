@@ -163,6 +163,7 @@ export class RandomDriver {
       snapshot: () => nodes.onAny((node) => operator.snapshot(node)),
       membership: () => nodes.withLeader((leader) => operator.reconfigure(leader)),
       transfer: () => nodes.withLeader((leader) => operator.transfer(leader)),
+      endTerm: () => nodes.withLeader((leader) => operator.endTerm(leader)),
       disk: () => replacement.loseDisk(),
     } satisfies Acts;
   }

@@ -54,6 +54,11 @@ export class RandomOperator {
     return true;
   }
 
+  endTerm(leader: SimNode): boolean {
+    this.world.endTerm(leader);
+    return true;
+  }
+
   /** Proposes some configuration, which may be a valid successor or not. */
   reconfigure(leader: SimNode): boolean {
     const { configurationFlags } = leader.core.state;

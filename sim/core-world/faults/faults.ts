@@ -129,6 +129,8 @@ export const WEIGHTS = {
   abandon: 2,
   /** Reads at nodes that believe they lead: for mixes that are about such reads (campaign/swarm.ts). */
   leaderQuery: 0,
+  /** A host ends a leader's term: for mixes that ask for it (campaign/mixes.ts). */
+  endTerm: 0,
 } as const;
 /** The actions that a driver may draw. */
 export type Draw = keyof typeof WEIGHTS;
@@ -139,7 +141,7 @@ export type Weights = Readonly<Record<Draw, number>>;
 export const SESSION_DRAWS: readonly Draw[] = ["session", "abandon"];
 
 /** Draws that older traces and records do not know: their runs never drew them. */
-export const LATER_DRAWS: readonly Draw[] = ["leaderQuery"];
+export const LATER_DRAWS: readonly Draw[] = ["leaderQuery", "endTerm"];
 
 /** Draws that need a certain fault in the run. */
 export const FAULT_DRAWS: readonly (Draw & Fault)[] = [

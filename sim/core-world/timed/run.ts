@@ -9,8 +9,9 @@ import { type Experiment, KIB, OpaqueMachine, pick, type Setup } from "./experim
 import { entryFlow, snapshotFlow, thinLinks } from "./flow.js";
 import { lastingFaults } from "./lasting-faults.js";
 import { longLog, olderLog } from "./restarts.js";
-import { slowDisks, slowLinks, slowProcessors } from "./slowness.js";
+import { slowDisks, slowLinks, slowProcessors, slowTransfer } from "./slowness.js";
 import { Timeline } from "./timeline.js";
+import { overloadBesideWitness } from "./witness.js";
 
 const EXPERIMENTS = {
   "entry flow": entryFlow,
@@ -22,12 +23,16 @@ const EXPERIMENTS = {
   "slow disks": slowDisks,
   "slow processors": slowProcessors,
   "slow links": slowLinks,
+  "slow transfer": slowTransfer,
+  "overload beside a witness": overloadBesideWitness,
 } as const satisfies Record<string, Experiment>;
 
 export type ExperimentName = keyof typeof EXPERIMENTS;
 export const EXPERIMENT_NAMES = Object.keys(EXPERIMENTS) as readonly ExperimentName[];
-/** Consecutive seeds take the experiments in this order. The first three draw the most, so they get two turns. */
-export const ROTATION = [0, 1, 2, 3, 4, 5, 0, 1, 2, 6, 7, 8].map((i) => EXPERIMENT_NAMES[i] as ExperimentName);
+/** Consecutive seeds take the experiments in this order. The first three draw the most, so they get more turns. */
+export const ROTATION = [0, 1, 2, 3, 4, 5, 0, 1, 2, 6, 7, 8, 0, 9, 10, 3, 4, 5, 0, 1, 2, 6, 7, 8].map(
+  (i) => EXPERIMENT_NAMES[i] as ExperimentName,
+);
 
 /** Election timeouts, in ms. */
 const TIMEOUTS = [200, 500, 1000];

@@ -1,6 +1,6 @@
 /**
  * Clusters that are slow as a whole, up to the limits of docs/reference/members.md. The leader must stay, writes must
- * flow, and a failover must end.
+ * flow, and a failover or a transfer must end.
  */
 
 import { EntryFrame } from "../../../host/core/abi.js";
@@ -13,6 +13,8 @@ import type { Timeline } from "./timeline.js";
 const SLOWEST = 0.8;
 /** Election timeouts within which a failover must end. Without a host that waits for them, most slow elections fail. */
 const FAILOVER_TIMEOUTS = 200;
+/** Election timeouts within which each half of a transfer must end: see assembly/raft/transfer.ts. */
+const TRANSFER_TIMEOUTS = 8;
 
 /** Ten times in each election timeout, the clients fill the uncommitted entries up to this many bytes. */
 const UNCOMMITTED = 32 * KIB;
@@ -83,3 +85,31 @@ export const slowLinks = slowCluster((context, timeline) => {
   // On a long link, the credit for a burst expires while the clients wait.
   return UNCOMMITTED / (4 * roundTrip);
 });
+
+/** The rule that a transfer to a healthy member succeeds, with one election. */
+export const TRANSFER = "a transfer ends well";
+
+/** Leadership is transferred under load, while all disks are equally slow. */
+export const slowTransfer: Experiment = (context) => {
+  const { note, open, random, timeout } = context;
+  const timeline = open({ nodes: pick(random, [2, 3, 3, 5]) });
+  const { world } = timeline;
+  const { followers, leader } = timeline.elect();
+  const sync = drawTime(context, 0.1);
+  note(`syncs of ${sync} ms`);
+  for (const node of world.nodes) timeline.setSyncDuration(node, sync);
+  timeline.onTick = () => {
+    if (timeline.now % (timeout / 10) === 0)
+      for (const node of world.nodes) if (node.leads) propose(timeline, node, 64);
+  };
+  timeline.pass(3 * timeout + random.below(timeout));
+  const target = pick(random, followers);
+  const { term } = leader.core.state;
+  timeline.holdsElectionTimers = true;
+  world.transfer(leader, target.id);
+  timeline.until("the transfer ends", TRANSFER_TIMEOUTS, () => leader.core.state.transferTarget === 0);
+  if (leader.leads) world.report(TRANSFER, `node ${leader.id} gives up its transfer to node ${target.id}`);
+  const { last } = leader.disk.written;
+  timeline.until("the target commits", TRANSFER_TIMEOUTS, () => target.leads && world.committed > last);
+  if (target.core.state.term !== term + 1) world.report(TRANSFER, `node ${target.id} needed several elections`);
+};

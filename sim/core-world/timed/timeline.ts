@@ -3,9 +3,10 @@
  * measure rates, which a random order of actions cannot. All rules of the world are checked as well.
  */
 
-import { EventKind, MessageKind, TimerKind } from "../../../host/core/abi.js";
-import { encodeConfiguration } from "../../../host/core/configuration.js";
+import { EventKind, MemberRole, MessageKind, TimerKind } from "../../../host/core/abi.js";
+import { encodeConfiguration, type MemberInfo } from "../../../host/core/configuration.js";
 import { type Envelope, kindOf, type Link } from "../network.js";
+import type { NodeSetup } from "../node/setup.js";
 import { type SimNode, UNARMED } from "../sim-node.js";
 import { World, type WorldOptions } from "../world.js";
 
@@ -39,8 +40,9 @@ interface TimedLink {
 
 /** A disk that syncs all pending writes together. Writes that come meanwhile wait for the next sync. */
 interface Syncer {
-  /** The duration of a sync, in ms. */
+  /** The duration of a sync, in ms, and what each entry adds to it. */
   duration: number;
+  perEntry: number;
   /** The writes that the running sync covers, and when it ends. */
   covers: number;
   ends: number;
@@ -49,6 +51,10 @@ interface Syncer {
 export interface TimelineOptions extends Pick<WorldOptions, "capacity" | "core" | "machine" | "nodes" | "seed"> {
   /** Whether nodes flush once per ms, and not after each input. */
   readonly batches: boolean;
+}
+
+function memberOf({ isWitness }: NodeSetup, i: number): MemberInfo {
+  return { id: i + 1, roles: MemberRole.VOTER | (isWitness ? MemberRole.WITNESS : 0) };
 }
 
 export class Timeline {
@@ -61,6 +67,8 @@ export class Timeline {
   onTick: () => void = () => undefined;
   /** Whether a node's process has a processor in this ms. Its messages, syncs and timers wait until it has. */
   isRunning: (node: SimNode) => boolean = () => true;
+  /** Whether election timers are held back, as a host does while votes wait for slow disks. */
+  holdsElectionTimers = false;
   readonly #stalled = new Set<SimNode>();
   readonly #batches: boolean;
   readonly #timedLinks = new Map<Link, TimedLink>();
@@ -71,7 +79,7 @@ export class Timeline {
     this.#batches = batches;
     this.world = new World({
       ...options,
-      configuration: encodeConfiguration(options.nodes.map((_, i) => ({ id: i + 1 }))),
+      configuration: encodeConfiguration(options.nodes.map(memberOf)),
       // The core's own check visits the whole window, which is long here.
       askInvariants: false,
       onEvent: (node, kind, first) => this.#checkEvent(node, kind, first),
@@ -79,7 +87,7 @@ export class Timeline {
     for (const link of this.world.network.links) {
       this.#timedLinks.set(link, { link, latency: 1, transmitter: new Transmitter(), arrivals: [] });
     }
-    for (const node of this.world.nodes) this.#syncers.set(node, { duration: 0, covers: 0, ends: 0 });
+    for (const node of this.world.nodes) this.#syncers.set(node, { duration: 0, perEntry: 0, covers: 0, ends: 0 });
   }
 
   /** The election timeout, in ms. */
@@ -101,8 +109,8 @@ export class Timeline {
     this.setLink(other, one, roundTrip / 2, transmitter());
   }
 
-  setSyncDuration(node: SimNode, ms: number): void {
-    this.#syncerOf(node).duration = ms;
+  setSyncDuration(node: SimNode, duration: number, perEntry = 0): void {
+    Object.assign(this.#syncerOf(node), { duration, perEntry });
   }
 
   /** Loses the message at a position of a link. */
@@ -176,7 +184,8 @@ export class Timeline {
     for (const [{ disk }, syncer] of this.#syncers) {
       if (syncer.covers > 0) continue;
       syncer.covers = disk.pending.length;
-      syncer.ends = this.now + syncer.duration;
+      const entries = Math.max(0, disk.written.last - disk.durable.last);
+      syncer.ends = this.now + syncer.duration + entries * syncer.perEntry;
     }
   }
 
@@ -203,6 +212,7 @@ export class Timeline {
     if (node.snapshots.isComplete) world.keepSnapshot(node);
     if (node.snapshots.isUntold) world.tellSnapshot(node);
     for (const kind of TIMERS) {
+      if (kind === TimerKind.ELECTION && this.holdsElectionTimers) continue;
       const deadline = node.deadlines[kind] ?? UNARMED;
       if (deadline !== UNARMED && deadline <= node.clock) world.fire(node, kind);
     }

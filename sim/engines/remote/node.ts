@@ -89,6 +89,9 @@ export abstract class CalledNode implements NodeUnderTest {
   transfer(now: number, target: number): number {
     return this.call("transfer", [low(now), high(now), target]);
   }
+  endTerm(now: number): number {
+    return this.call("endTerm", [low(now), high(now)]);
+  }
   snapshot(index: number, term: number, configuration: Uint8Array): number {
     if (configuration.length > this.plan.maxMessage) return StatusCode.BAD_CONFIGURATION;
     return this.call("snapshot", [low(index), high(index), low(term), high(term)], configuration);

@@ -95,6 +95,8 @@ function describeAct(step: Step): string {
       return `Node ${step.node} has received a whole snapshot`;
     case "TRANSFER":
       return `Node ${step.node} is asked to hand over to ${step.target === 0 ? "the best" : `node ${step.target}`}`;
+    case "END_TERM":
+      return `Node ${step.node} is told to end its term`;
     case "RECONFIGURE":
       return `Node ${step.node} is asked for the members ${describeConfiguration(toBytes(step.configuration))}`;
     case "FLUSH":
