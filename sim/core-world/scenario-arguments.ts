@@ -1,10 +1,10 @@
-/** A scenario's options, and the checks of its arguments. They warn where an error would stop a released program. */
+/** A scenario's options, and the checks of its arguments. */
 
 import { expectObject, expectWhole, isBytes, kindOf } from "../../host/base/checks.js";
-import { warn, warnOfUnknownOptions } from "../../host/base/warning.js";
 import { MemberRole, PlanLimit } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import type { Capacity } from "../../host/core/plan.js";
+import { expectKnownFields } from "../../host/machine/machine.js";
 import { type EntrySpec, encodeEntries } from "../base/messages.js";
 import type { DiagramPart } from "./drawing.js";
 import type { NodeSetup } from "./node/setup.js";
@@ -73,14 +73,14 @@ function setupOf(node: string, start: Start, synchronous: boolean): NodeSetup {
   checkWhole(`the term of ${node}`, start.term, PlanLimit.NUMBER);
   checkWhole(`the vote of ${node}`, start.vote);
   const { terms, log, ...setup } = start;
-  if (terms !== undefined && log !== undefined) warnOfArgument(`${node} has both terms and log: give one of them`);
+  if (terms !== undefined && log !== undefined) throw new TypeError(`${node} has both terms and log: give one of them`);
   const entries = log ?? entriesOf(terms ?? []);
   for (const entry of entries) {
     const { kind, payload = "" } = entry;
     checkKeys(`an entry of ${node}`, entry, ["term", "kind", "payload"]);
     checkWhole(`the kind of an entry of ${node}`, kind, 0xff);
     if (typeof payload !== "string" && !isBytes(payload))
-      warnOfArgument(`a payload of ${node} is ${kindOf(payload)}: give a string or a Uint8Array`);
+      throw new TypeError(`a payload of ${node} is ${kindOf(payload)}: give a string or a Uint8Array`);
   }
   const term = start.term ?? entries.reduce((highest, entry) => Math.max(highest, entry.term), 0);
   const series = [1, ...entries.map((entry) => entry.term), term];
@@ -101,44 +101,38 @@ export function configurationOf(members: readonly MemberInfo[], flags = 0): Uint
   return configuration;
 }
 
-/** Warns of a wrong argument of `diagram`, and returns one that it can use. */
-export function checkPart(part: DiagramPart | undefined): DiagramPart {
+/** Checks the argument of `diagram`. */
+export function checkPart(part: DiagramPart | undefined): void {
   checkKeys("the argument of diagram", part, ["from", "to", "last"]);
-  const { from, last, to } = part ?? {};
-  for (const [name, value] of Object.entries({ from, to, last })) checkWhole(`${name} of diagram`, value);
-  return { from, to, last };
+  for (const [name, value] of Object.entries(part ?? {})) checkWhole(`${name} of diagram`, value);
 }
 
-export function warnOfArgument(message: string): void {
-  warn("scenario-argument", message);
-}
-
-/** Warns unless the value is left out, or is a whole number that reaches the core unchanged. */
+/** Throws unless the value is left out, or is a whole number that reaches the core unchanged. */
 export function checkWhole(what: string, value: unknown, max = 0xffffffff): void {
-  if (value === undefined || (Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max)) return;
-  warnOfArgument(`${what} is ${kindOf(value)}: give a whole number from 0 to ${max}`);
+  if (value !== undefined) expectWhole(what, value, 0, max);
 }
 
 function checkBoolean(what: string, value: unknown = false): void {
-  if (typeof value !== "boolean") warnOfArgument(`${what} is ${kindOf(value)}: give true or false`);
+  if (typeof value !== "boolean") throw new TypeError(`${what} is ${kindOf(value)}: give true or false`);
 }
 
 function checkKeys(what: string, value: object | undefined, known: readonly string[]): void {
-  if (value === undefined || typeof value === "object") warnOfUnknownOptions(what, value, known);
-  else warnOfArgument(`${what} is ${kindOf(value)}: give an object`);
+  if (value === undefined) return;
+  expectObject(what, value);
+  expectKnownFields(what, value, known);
 }
 
 /**
- * Makes each method of a class warn of arguments beyond its parameters. A function's `length` does not count a
+ * Makes each method of a class refuse arguments beyond its parameters. A function's `length` does not count a
  * parameter with a default value, so the methods must write `count?: number` instead.
  */
-export function warnOfExtraArguments<T extends object>(prototype: T, variadic: readonly (keyof T)[]): void {
+export function refuseExtraArguments<T extends object>(prototype: T, variadic: readonly (keyof T)[]): void {
   for (const [name, { value: method }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (typeof method !== "function" || name === "constructor" || variadic.includes(name as keyof T)) continue;
     const { length } = method;
     Reflect.set(prototype, name, function (this: T, ...values: unknown[]): unknown {
       if (values.length > length)
-        warnOfArgument(`${name} has no argument ${length + 1}, and ignores ${kindOf(values[length])}: leave it out`);
+        throw new TypeError(`${name} has no argument ${length + 1}: leave out ${kindOf(values[length])}`);
       return method.apply(this, values);
     });
   }

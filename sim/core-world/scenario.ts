@@ -9,7 +9,6 @@ import {
   ReadKind,
   Role,
   RoleName,
-  StatusCode,
   StatusCodeName,
   TimerKind,
 } from "../../host/core/abi.js";
@@ -19,18 +18,16 @@ import { InvariantViolation } from "../base/violation.js";
 import type { CoreState, CoreUnderTest } from "../engines/core-under-test.js";
 import { type DiagramPart, Drawing } from "./drawing.js";
 import { RecordingMachine } from "./machine.js";
-import { type Envelope, type Link, kindOf as messageKindOf } from "./network.js";
+import type { Envelope, Link } from "./network.js";
 import {
   checkPart,
   checkWhole,
   configurationOf,
+  refuseExtraArguments,
   type ScenarioOptions,
   setUp,
-  warnOfArgument,
-  warnOfExtraArguments,
 } from "./scenario-arguments.js";
 import { Assumptions } from "./scenario-assumptions.js";
-import { Contact } from "./scenario-contact.js";
 import { FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
 import { World } from "./world.js";
 
@@ -47,7 +44,7 @@ const encoder = new TextEncoder();
 
 /**
  * A cluster in which nothing happens until a step says so. Its nodes have the ids 1, 2, and so on. A step that breaks
- * one of Raft's rules throws an `InvariantViolation`. A wrong argument throws, or emits a process warning.
+ * one of Raft's rules throws an `InvariantViolation`. A wrong argument throws too.
  * @example
  * const cluster = new Scenario(new V8Core(), { nodes: 3 });
  * cluster.elect(1);
@@ -56,7 +53,7 @@ const encoder = new TextEncoder();
  */
 export class Scenario {
   static {
-    warnOfExtraArguments(Scenario.prototype, ["commit", "deliverAmong", "isolate", "live", "mute"]);
+    refuseExtraArguments(Scenario.prototype, ["commit", "deliverAmong", "isolate", "live", "mute"]);
   }
 
   /** The simulated world, for faults that have no step here. The diagram needs its `tap`, so do not replace that. */
@@ -72,7 +69,6 @@ export class Scenario {
   #lived = 0;
   #lines: string[] = [];
   readonly #heldLinks = new Set<Link>();
-  readonly #contact = new Contact();
   readonly #drawing = new Drawing(true, DIAGRAM_LINES);
   /** The tracker of the assumptions that the script breaks; undefined while the nodes start. */
   readonly #assumptions: Assumptions | undefined;
@@ -94,7 +90,6 @@ export class Scenario {
     this.world.tap = (step) => {
       this.#assumptions?.step(step);
       this.#drawing.step(step);
-      if (step.do === "TIMER" && step.timer === TimerKind.HEARTBEAT) this.#contact.catchUp(this.node(step.node));
     };
   }
 
@@ -125,7 +120,7 @@ export class Scenario {
   #expectNodes(step: string, ids: readonly (number | undefined)[], min = 0): void {
     for (const id of ids) if (id !== undefined) this.node(id);
     if (ids.length < min || ids.some((id, i) => id === undefined || ids.indexOf(id) < i))
-      warnOfArgument(`${step} got the ids [${ids.map(kindOf)}]: give ${Math.max(min, 1)} or more different nodes`);
+      throw new TypeError(`${step} got the ids [${ids.map(kindOf)}]: give ${Math.max(min, 1)} or more different nodes`);
   }
 
   /** A filter for links and messages; an end that is left out matches any node. */
@@ -184,8 +179,8 @@ export class Scenario {
     this.world.advance(this.node(id), ms);
   }
 
-  /** Fires a leader's heartbeat timer. Only this node's clock moves. If no quorum has answered for an election timeout,
-   * the leader steps down, even if the script has skipped timers. */
+  /** Fires a leader's heartbeat timer. Only this node's clock moves. The leader steps down once the heartbeats of a
+   * whole election timeout have gone unanswered. */
   heartbeat(id: number): void {
     this.#fire(id, "HEARTBEAT");
   }
@@ -207,10 +202,7 @@ export class Scenario {
     const envelope = link.messages[position];
     if (envelope === undefined) throw new Error(`nothing is in flight from ${from} to ${to}`);
     this.#lines.push(this.#drawing.describe(envelope));
-    const kind = messageKindOf(envelope);
-    const status = this.world.deliver(link, position);
-    if (status === StatusCode.OK) this.#contact.accepted(this.node(to), from, kind);
-    return statusOf(status);
+    return statusOf(this.world.deliver(link, position));
   }
 
   /**
@@ -252,7 +244,8 @@ export class Scenario {
   /** Cuts a group of nodes off from all others, in both directions. Messages already in flight still arrive. */
   isolate(...ids: readonly number[]): void {
     this.#expectNodes("isolate", ids, 1);
-    if (ids.length === this.world.nodes.length) warnOfArgument("isolate got all nodes: give one side of the partition");
+    if (ids.length === this.world.nodes.length)
+      throw new TypeError("isolate got all nodes: give one side of the partition");
     for (const link of this.world.network.links) {
       if (ids.includes(link.from) !== ids.includes(link.to)) this.world.block(link);
     }
@@ -282,7 +275,7 @@ export class Scenario {
   /** Ends `holdLink`. The waiting messages arrive, in order, with the next step that delivers messages. */
   releaseLink(from: number, to: number): void {
     if (this.#heldLinks.delete(this.#link(from, to))) this.#drawing.note(`release ${from} -> ${to}`);
-    else warnOfArgument(`the link from ${from} to ${to} is not held: give releaseLink the arguments of holdLink`);
+    else throw new Error(`the link from ${from} to ${to} is not held: give releaseLink the arguments of holdLink`);
   }
 
   /** Ends all cuts of `isolate` and `mute`. Held links stay held. */
@@ -355,7 +348,7 @@ export class Scenario {
     const node = this.node(id);
     const code = kind === "lease" ? ReadKind.LEASE : kind === "index" || kind === undefined ? ReadKind.INDEX : kind;
     if (!Object.values(ReadKind).includes(code))
-      warnOfArgument(`a read of kind ${kindOf(kind)}: give "index" or "lease"`);
+      throw new TypeError(`a read of kind ${kindOf(kind)}: give "index" or "lease"`);
     const read: Read = { state: "waiting", status: "" };
     node.pendingReads.onNext = (answered) => {
       read.state = answered ? "answered" : "refused";
@@ -445,14 +438,15 @@ export class Scenario {
    * console.log(cluster.diagram({ last: 40 })); // the last 40 lines
    */
   diagram(part?: DiagramPart): string {
-    return this.#drawing.lines(checkPart(part)).join("\n");
+    checkPart(part);
+    return this.#drawing.lines(part).join("\n");
   }
 
   // Steps that combine several others.
 
   /** Proposes commands one after the other, and delivers each to all reachable nodes. */
   commit(id: number, ...commands: readonly string[]): void {
-    if (commands.length === 0) warnOfArgument("commit got no command: write commit(id, command)");
+    if (commands.length === 0) throw new TypeError("commit got no command: write commit(id, command)");
     for (const command of commands) {
       const status = this.propose(id, command);
       if (status !== "OK") throw new Error(`node ${id} answers ${command} with ${status}`);
@@ -464,7 +458,7 @@ export class Scenario {
   rounds(id: number, count?: number): void {
     checkWhole("the count of rounds", count);
     if (count !== 0 && !this.node(id).leads)
-      warnOfArgument(`rounds needs a leader, and node ${id} is ${this.describe(id)}`);
+      throw new Error(`rounds needs a leader, and node ${id} is ${this.describe(id)}`);
     for (let i = 0; i < (count ?? 1) && this.node(id).leads; i++) {
       this.heartbeat(id);
       this.deliverAll();
@@ -477,7 +471,7 @@ export class Scenario {
       if (!this.#deliverOldest()) break;
     }
     const result: unknown = holds();
-    if (isInstance(result, Promise)) warnOfArgument("deliverUntil does not await: give a synchronous function");
+    if (isInstance(result, Promise)) throw new TypeError("deliverUntil does not await: give a synchronous function");
     if (!result) throw new Error("everything is delivered, and the condition does not hold");
   }
 
@@ -485,19 +479,20 @@ export class Scenario {
   batch(id: number, inputs: () => void): void {
     this.world.autoFlush = false;
     try {
-      if (isInstance(inputs(), Promise)) warnOfArgument("batch does not await: give a synchronous function");
+      if (isInstance(inputs(), Promise)) throw new TypeError("batch does not await: give a synchronous function");
     } finally {
       this.world.autoFlush = true;
     }
     this.world.flush(this.node(id));
     const other = this.world.nodes.find(({ unflushed }) => unflushed > 0);
     if (other !== undefined)
-      warnOfArgument(`batch flushes only node ${id}: give node ${other.id} its inputs outside it`);
+      throw new Error(`batch flushes only node ${id}: give node ${other.id} its inputs outside it`);
   }
 
   /** The position of the oldest message on a link whose line contains a text. */
   #find(from: number, to: number, part: string): number {
-    if (typeof part !== "string") warnOfArgument(`the text to look for is ${kindOf(part)}: give one such as "APPEND"`);
+    if (typeof part !== "string")
+      throw new TypeError(`the text to look for is ${kindOf(part)}: give one such as "APPEND"`);
     const position = this.inFlight(from, to).findIndex((line) => line.includes(part));
     if (position < 0) throw new Error(`no ${part} is in flight from ${from} to ${to}: ${this.inFlight(from, to)}`);
     return position;
@@ -538,7 +533,7 @@ export class Scenario {
     this.#expectNodes("live", paused);
     for (const name of ["bandwidth", "latency"] as const) {
       if (typeof this[name] !== "number" || !(this[name] >= 0))
-        warnOfArgument(`${name} is ${kindOf(this[name])}: give a number from 0 up`);
+        throw new TypeError(`${name} is ${kindOf(this[name])}: give a number from 0 up`);
     }
     for (let i = 0; i < ms; i++) {
       this.world.advanceAll(1);
@@ -577,7 +572,6 @@ export class Scenario {
 
   #note(node: SimNode, kind: number, first: number, second: number): void {
     if (kind === EventKind.ROLE && first === Role.LEADER) this.#assumptions?.leads(node.id, second);
-    if (kind === EventKind.ROLE || kind === EventKind.QUIESCENCE) this.#contact.begins(node);
     if (kind === EventKind.ROLE) this.#lines.push(`   ${node.id}: ${RoleName[first] ?? first} t${second}`);
     else if (kind === EventKind.COMMIT) this.#lines.push(`   ${node.id}: commit ${first}`);
     else if (kind === EventKind.TRUNCATED) this.#lines.push(`   ${node.id}: truncate ${first}..${second}`);

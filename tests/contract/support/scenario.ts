@@ -26,6 +26,15 @@ export class Scenario extends PublicScenario {
     this.deliverOnly(target, leader, "PRE-VOTE?");
   }
 
+  /** A leader's heartbeats are lost, until it steps down. */
+  depose(id: number): void {
+    const links = this.world.network.links.filter((link) => link.from === id && !link.blocked);
+    for (const link of links) this.world.block(link);
+    const { electionTimeout, heartbeat } = this.node(id).plan;
+    for (let ms = 0; ms <= 2 * electionTimeout && this.node(id).leads; ms += heartbeat) this.heartbeat(id);
+    for (const link of links) this.world.unblock(link);
+  }
+
   /** Commits this many commands: "c1", "c2", ... */
   commitMany(id: number, count: number): void {
     this.commit(id, ...Array.from({ length: count }, (_, i) => `c${i + 1}`));

@@ -1,6 +1,6 @@
 /** Random scripts of all steps but `inject` never accuse the correct core. SCENARIO_SEEDS sets their number. */
 
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole } from "../../../host/core/abi.js";
 import { type MemberRow, membersOf } from "../../../sim/base/messages.js";
 import { Random } from "../../../sim/base/random.js";
@@ -12,7 +12,7 @@ const SEEDS = Number(process.env["SCENARIO_SEEDS"] ?? 200);
 const { VOTER, OUTGOING, LEARNER, WITNESS, PROMOTE } = MemberRole;
 /** The errors of a step that is impossible at the moment. The script goes on after them. */
 const IMPOSSIBLE =
-  /^node \d (is (already )?down|is running|has no|was not|cannot take|answers x)|is in flight|not hold$/;
+  /^node \d (is (already )?down|is running|has no|was not|cannot take|answers x)|is in flight|not hold$|is not held|^rounds needs|^batch flushes/;
 const MISTAKE = /^leases need clocks|both a witness and|the given logs/;
 
 function drawScenario(core: V8Core, random: Random) {
@@ -100,8 +100,6 @@ function drawScenario(core: V8Core, random: Random) {
 }
 
 it("no script accuses the correct core", { timeout: 600_000 }, () => {
-  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warnings.mockRestore());
   const failures: string[] = [];
   const reached = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -119,7 +117,6 @@ it("no script accuses the correct core", { timeout: 600_000 }, () => {
       }
     }
     for (const word of cluster.diagram().match(/CHUNK OK|HOLLOW|CONFIGURATION|by lease/g) ?? []) reached.add(word);
-    warnings.mockClear();
   }
   expect(failures).toEqual([]);
   expect([...reached].sort()).toEqual(["CHUNK OK", "CONFIGURATION", "HOLLOW", "by lease", "stale read"]);

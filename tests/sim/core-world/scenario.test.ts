@@ -1,6 +1,6 @@
 /** What `Scenario` does with a user's mistakes, and what it draws. The contract's tests cover its other steps. */
 
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { MemberRole, MessageKind } from "../../../host/core/abi.js";
 import type { DiagramPart } from "../../../sim/core-world/drawing.js";
 import { Scenario } from "../../../sim/core-world/scenario.js";
@@ -42,23 +42,20 @@ it("elects a successor among many nodes, under a longer election timeout", () =>
 });
 
 it.each<[string, (cluster: Scenario) => unknown]>([
-  ["no option leasedrift", () => led({ capacity: { leasedrift: 100 } })],
-  ["node 1 has no option witness", () => led({ nodes: [{ witness: true }] })],
+  ["no field leasedrift", () => led({ capacity: { leasedrift: 100 } })],
+  ["node 1 has no field witness", () => led({ nodes: [{ witness: true }] })],
   ["slowDisks is 1", () => led({ slowDisks: 1 })],
-  ["no option learner", (cluster) => cluster.reconfigure(1, [{ id: 1, learner: true } as never])],
+  ["no field learner", (cluster) => cluster.reconfigure(1, [{ id: 1, learner: true } as never])],
   ["ConfigurationFlag", (cluster) => cluster.reconfigure(1, [{ id: 1 }], "joint" as never)],
   ["heal has no argument 1", (cluster) => Reflect.apply(cluster.heal, cluster, [2])],
   ['give "index" or "lease"', (cluster) => cluster.read(1, "stale" as never)],
-  ["no option first", (cluster) => cluster.diagram({ first: 1 } as never)],
+  ["no field first", (cluster) => cluster.diagram({ first: 1 } as never)],
   ["last of diagram is -1", (cluster) => cluster.diagram({ last: -1 })],
   ["crash keeps", (cluster) => cluster.crash(1, "all" as never)],
   ["2 or more different nodes", (cluster) => cluster.deliverAmong(1)],
   ["flushes only node 2", (cluster) => cluster.batch(2, () => cluster.propose(1, "a"))],
-])("warns of a wrong argument with %j", (message, step) => {
-  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warnings.mockRestore());
-  step(led());
-  expect(warnings.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(message)]);
+])("refuses a wrong argument with %j", (message, step) => {
+  expect(() => step(led())).toThrow(message);
 });
 
 it.each([
