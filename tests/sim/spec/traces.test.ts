@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { canRun } from "../../../host/tools/tlc/setup.mjs";
 import { checkTrace } from "../../../host/tools/tlc/trace.mjs";
+import { WEIGHTS } from "../../../sim/core-world/faults/faults.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import type { SimulationOptions } from "../../../sim/index.js";
 import { recordSpecTrace } from "../../../sim/spec/record.js";
@@ -60,6 +61,7 @@ describe("a run of the simulator", () => {
     ["with every usual fault", { ...seed7 }],
     ["with a receipt that equals the reply behind it", { seed: 24, nodes: 2, steps: 400 }],
     ["with changes of members, snapshots and crashes", { seed: 22, nodes: 4, steps: 250 }],
+    ["with terms that hosts end", { ...seed7, weights: { ...WEIGHTS, endTerm: 60 } }],
     [
       "with deaths in the middle of a flush, on disks that are quick",
       { seed: 37, nodes: 3, steps: 200, faults: ["drop", "reorder", "crash", "boundary", "snapshot", "membership"] },
