@@ -7,6 +7,8 @@ import type { MachineFile } from "../../wasm-machine/file.js";
 const KIB = 1024;
 /** The core's linear memory, rounded up. */
 const CORE_MEMORY = 15 * KIB;
+/** The compiled core's share of the pool, which includes that memory. */
+const COMPILED_CORE = CORE_MEMORY + 2.5 * KIB;
 /** A machine's share of the pool under WAMR has this much room for a deployed version. */
 const HEADROOM = 1.25;
 
@@ -43,10 +45,10 @@ export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, 
   const fast = Math.floor(headroom * (8 * KIB + 4 * code + data + state));
   const classic = Math.floor(headroom * (18 * KIB + 1.5 * code + data + state));
   return {
-    fast: { pool: 96 * KIB + fast, heap: CORE_MEMORY + memory },
-    classic: { pool: 54 * KIB + classic, heap: CORE_MEMORY + memory },
-    hybrid: { pool: CORE_MEMORY + 2 * KIB + fast, heap: memory },
-    wasm2c: { pool: CORE_MEMORY + 2 * KIB + memory + state, heap: 0 },
+    fast: { pool: 98 * KIB + fast, heap: CORE_MEMORY + memory },
+    classic: { pool: 55 * KIB + classic, heap: CORE_MEMORY + memory },
+    hybrid: { pool: COMPILED_CORE + fast, heap: memory },
+    wasm2c: { pool: COMPILED_CORE + memory + state, heap: 0 },
   };
 }
 

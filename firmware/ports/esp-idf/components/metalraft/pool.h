@@ -11,9 +11,9 @@
 #if defined(CONFIG_METALRAFT_ENGINE_WASM2C) || defined(CONFIG_METALRAFT_ENGINE_HYBRID)
 #define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2560)
 #elif defined(CONFIG_WAMR_INTERP_FAST)
-#define CORE_POOL_BYTES (96 * 1024)
+#define CORE_POOL_BYTES (98 * 1024)
 #else
-#define CORE_POOL_BYTES (54 * 1024)
+#define CORE_POOL_BYTES (55 * 1024)
 #endif
 
 /* Under WAMR, a machine gets a quarter more, for a deployed version. */
