@@ -135,28 +135,13 @@ export class Slot {
         // The watch outlasts the signal, because a loop of retries may begin to spin when that is aborted.
         const endWatch = this.outbox.watchSend(this.id);
         try {
-          return this.#checkResponse(await send(item, { signal, token }));
+          return checkResponse(await send(item, { signal, token }));
         } finally {
           endWatch?.();
         }
       };
       sending().then(succeed, (error) => signal.aborted || end({ error }));
     });
-  }
-
-  /**
-   * Throws if `send` has returned a failed HTTP response: `fetch` also resolves for status 500. A response does not
-   * tell whether a redirect has delivered the item or has led to a login page, so a redirect gets only a notice.
-   */
-  #checkResponse(result: unknown): unknown {
-    if (Object.prototype.toString.call(result) !== "[object Response]") return result;
-    const { ok, redirected, status } = result as Response;
-    if (!ok) throw new Error(`send returned a response with status ${status}${redirected ? ", after a redirect" : ""}`);
-    if (redirected) {
-      const text = `counts item ${textOf(this.id)} as sent, although a redirect may have led to a login page`;
-      this.outbox.report("outbox-stuck", "redirect", `${text}: give fetch the final URL and redirect: "error"`);
-    }
-    return result;
   }
 
   /** Runs the command that records an item's outcome. Resolves with whether it has succeeded. */
@@ -188,6 +173,18 @@ export class Slot {
     invariant(TRANSITIONS[this.#state].includes(state), "an outbox's item follows the table of transitions");
     this.#state = state;
   }
+}
+
+/**
+ * Throws if `send` has returned an HTTP response that does not prove a delivery. `fetch` also resolves for status 500,
+ * and for the login page to which a redirect has led. A repeated item is better than a lost one.
+ */
+function checkResponse(result: unknown): unknown {
+  if (Object.prototype.toString.call(result) !== "[object Response]") return result;
+  const { ok, redirected, status } = result as Response;
+  if (ok && !redirected) return result;
+  const hint = redirected ? ", after a redirect, which may have led to a login page: give fetch the final URL" : "";
+  throw new Error(`send returned a response with status ${status}${hint}`);
 }
 
 /**

@@ -119,19 +119,12 @@ describe("an outbox", () => {
   it.each([
     ["500", new Response(null, { status: 500 })],
     ["404, after a redirect", redirected(404)],
+    ["200, after a redirect", redirected(200)],
   ])("keeps an item whose send returns or resolves with a response of status %s", async (status, response) => {
     const { post, recorded } = await setUp((id) => (id === 1 ? response : delay(5).then(() => response)));
     await post([1, 2]);
-    const error = `send returned a response with status ${status}`;
+    const error = expect.stringContaining(`send returned a response with status ${status}`);
     expect(recorded).toEqual(range(2).map((id) => ["notSent", { id, error }]));
-  });
-
-  it("sends an item once whose response is ok after a redirect, and warns of login pages", async () => {
-    const machine = variant({ inputs: { sent: v.object({ id: v.number() }) } });
-    const { cluster, metric, post, recorded, sent } = await setUp(async () => redirected(200), {}, machine);
-    await post([1], 2 * RETRY_MS);
-    expect([sent, recorded, await metric("stuck")]).toEqual([[1], [["sent", { id: 1 }]], 0]);
-    expect(cluster.notices).toEqual([expect.stringMatching(/counts item 1 as sent.*redirect: "error"/)]);
   });
 
   it.each([
