@@ -12,6 +12,7 @@ import { OUTBOX_MUTANTS } from "./hosts/outbox.js";
 import { OVERLAP_MUTANTS } from "./hosts/overlaps.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
+import { RESYNC_SOURCE_MUTANTS } from "./hosts/resync-source.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { SKIP_VARIABLE_MUTANTS } from "./hosts/skip-variable.js";
 import { SKIP_MUTANTS } from "./hosts/skips.js";
@@ -44,6 +45,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,
   ...VERDICT_MUTANTS,
+  ...RESYNC_SOURCE_MUTANTS,
   ...SKIP_VARIABLE_MUTANTS,
   ...OVERLAP_MUTANTS,
   ...INVARIANT_MUTANTS,

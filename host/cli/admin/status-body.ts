@@ -21,6 +21,7 @@ const programSchema = v.object({
   skipped: v.optional(v.pipe(v.array(v.object({ kind: v.string(), name: v.string() })), v.readonly())),
   platform: v.optional(v.looseObject({ runtime: v.string(), processor: v.string(), database: text })),
   resync: v.optional(v.looseObject({ number: count, unsaved: v.array(count) })),
+  overwritten: v.optional(v.object({ index: count, time: v.number(), afterResync: count })),
 });
 export type Program = v.InferOutput<typeof programSchema>;
 

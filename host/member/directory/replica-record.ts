@@ -20,6 +20,16 @@ export interface BundleFacts {
   readonly neededUntil?: Readonly<Record<string, number>>;
 }
 
+/** The loss of a lagging member's own state to the leader's snapshot. See replica/divergence/resync.ts. */
+export interface Overwrite {
+  /** The snapshot's index. */
+  readonly index: number;
+  /** The member's time of day, in ms. */
+  readonly time: number;
+  /** The number of the last resync that the member had finished by then. */
+  readonly afterResync: number;
+}
+
 export interface Facts extends MemberFacts {
   /** The machine's name; empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
@@ -53,6 +63,8 @@ export interface Facts extends MemberFacts {
   readonly slowCommands?: SkippedCommands | undefined;
   /** The number of the last resync for which this member has tried to save its own state. */
   readonly backedUpFor?: number;
+  /** The latest snapshot of a leader that has replaced a state of this member's own. */
+  readonly overwritten?: Overwrite;
   /** An index at which this version of the machine was active. Earlier snapshots may need `previous`. */
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */

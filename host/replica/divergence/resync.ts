@@ -174,11 +174,25 @@ export class Resync implements PeerSubscriber {
    * cannot wait for that choice. Call it from the machine's queue.
    */
   async beforeSnapshot(index: number): Promise<void> {
+    await this.#noteOverwrite(index);
     const mayBeChosen = this.edits.awaitsChoice || this.#isPending || isResyncSource(this.context);
     if (!mayBeChosen || this.context.interpreter.heldIndex === 0 || this.#savedAfter === this.order.number) return;
     this.#savedAfter = this.order.number;
     this.replacement.keepsOldStore = true;
     await this.#backUp(`before-snapshot-${index}`, "the leader's snapshot");
+  }
+
+  /**
+   * Records that the leader's snapshot replaces this member's own state. Nobody may know of a difference yet, and an
+   * operator who chooses this member later would get the leader's state.
+   */
+  async #noteOverwrite(index: number): Promise<void> {
+    const { id, interpreter, phases, record, runtime } = this.context;
+    // Its own snapshots lie within its log, and a new member has nothing to lose.
+    if (index <= phases.logEnd || Math.max(phases.logEnd, interpreter.heldIndex) === 0) return;
+    const { number, unsaved } = this.order;
+    const overwritten = { index, time: runtime.timeOfDay(), afterResync: unsaved.includes(id) ? number - 1 : number };
+    await record.update({ overwritten }).catch(() => undefined);
   }
 
   get #isPending(): boolean {

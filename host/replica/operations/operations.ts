@@ -177,7 +177,7 @@ export class Operations {
   #programView(): ProgramView {
     const { context, guards, snapshots, standing } = this;
     const { previous, version } = this.machine;
-    const { activation } = this.parts.record.facts;
+    const { activation, overwritten } = this.parts.record.facts;
     const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
     const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
     return {
@@ -193,6 +193,7 @@ export class Operations {
       // `unreadyReason` and `corrupt` already report a start and a state that differs.
       fault: standing.name === "starting" || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
       resync: guards.resync.order,
+      overwritten,
       unreadyReason: this.checkReadiness(),
       platform: platformOf(context),
       seesDifference: this.seesDifference,

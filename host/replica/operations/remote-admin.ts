@@ -8,6 +8,7 @@
 import type { MemberInfo } from "../../core/configuration.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
+import type { Overwrite } from "../../member/directory/replica-record.js";
 import { NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.js";
 import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -31,6 +32,7 @@ export interface ProgramView {
   /** The member's runtime, processor and database. */
   readonly platform: MemberPlatform | undefined;
   readonly resync: ResyncOrder;
+  readonly overwritten?: Overwrite | undefined;
   readonly unreadyReason?: string | undefined;
   /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference: boolean;

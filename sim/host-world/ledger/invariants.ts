@@ -46,6 +46,7 @@ export interface Member {
    *   slowCommands        state/skip-rules              commands that finished after their advice     skips
    *   resync              divergence/resync             the latest order, and who has yet to follow   resyncs
    *   backedUpFor         divergence/resync             the order whose backup has been tried         resyncs
+   *   overwritten         divergence/resync             the last leader's snapshot over its state     resyncs
    *   differingPeers      divergence/edit-detector      the peers that differ, until a resync         resyncs
    *   isProven            divergence/verdicts           all members have once had one state           resyncs
    *   initialFields       upgrades/state-checks       the fields that the last code has expected    activations

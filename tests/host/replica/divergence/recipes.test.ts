@@ -115,6 +115,26 @@ describe("a member that differs", () => {
     for (const { record } of cluster.disks.values()) expect(record).toContain('"differingPeers":[]');
   });
 
+  it("remembers that the leader's snapshot has replaced its state, also if nobody knows of a difference", async () => {
+    const cluster = new Cluster(3);
+    for (const id of cluster.ids) await cluster.start(notes("right"), id);
+    await cluster.command(1, "note");
+    await cluster.stop(1);
+    for (let round = 0; round < 3; round++) {
+      await cluster.command(2, "note");
+      await cluster.roll(notes("wrong"), 2, 3);
+    }
+    await cluster.start(notes("right"), 1);
+    await cluster.sleep(2000);
+    await cluster.roll(notes("right"), 1, 2, 3);
+    const views = cluster.ids.map((id) => cluster.operationsOf(id).admin.send(id, { kind: "view" }, 1000));
+    expect((await cluster.settle(Promise.all(views))).map(({ program }) => program?.overwritten)).toEqual([
+      expect.objectContaining({ afterResync: 0 }),
+      undefined,
+      undefined,
+    ]);
+  });
+
   it("saves its state before it takes the leader's snapshot", async () => {
     const cluster = new Cluster(3);
     await cluster.diverge(["right", "wrong", "wrong"], "note");
