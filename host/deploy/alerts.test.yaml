@@ -303,6 +303,19 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m, name: mail }
             exp_annotations: { summary: "The outbox mail of m is stuck. The leader's notices say why." }
+  - name: the idempotency keys fill up, and expire
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_idempotency_key_bytes{job="m", instance="a"}', values: "70x4 90x4 10x4" }
+      - { series: 'metalraft_idempotency_key_limit_bytes{job="m", instance="a"}', values: "100x14" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: MetalraftKeysNearlyFull, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: MetalraftKeysNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m }
+            exp_annotations: { summary: The idempotency keys of m use 90% of their memory. }
+      - { eval_time: 11m, alertname: MetalraftKeysNearlyFull, exp_alerts: [] }
   - name: a correction reaches only one replica, so a handler stays turned off
     interval: 1m
     input_series:

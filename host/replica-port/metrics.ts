@@ -28,6 +28,7 @@ const FLAGS: readonly [name: string, help: string, read: (replica: RunningReplic
 const CALL_GAUGES = [
   ["overdueTimers", "metalraft_timers_overdue", "On the leader: timers that should have run a second ago."],
   ["keyBytes", "metalraft_idempotency_key_bytes", "Memory of the idempotency keys, as keys.maxBytes counts it."],
+  ["maxKeyBytes", "metalraft_idempotency_key_limit_bytes", "The value of keys.maxBytes."],
   ["liveQueries", "metalraft_live_queries", "Live queries that this member serves."],
 ] as const;
 const TIMER_COUNTERS = [

@@ -36,6 +36,7 @@ export type ReplicaNoticeKind =
   | "time-frozen"
   | "due-stuck"
   | "due-failed"
+  | "keys-full"
   | "outbox-failed"
   | "outbox-stuck"
   | "command-failed"

@@ -177,7 +177,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#context = context;
     this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
 
-    const keyLimiter = new KeyLimiter(node, interpreter);
+    const keyLimiter = new KeyLimiter(node, interpreter, notices);
     const forwarding = new Forwarding(node, runtime, keyLimiter, electionTimeout / 2, () => this.#guards.stampTime());
     this.#forwarding = forwarding;
     const propose = (entry: Uint8Array, time?: number) => forwarding.propose(entry, time);

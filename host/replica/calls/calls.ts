@@ -2,7 +2,7 @@
 
 import type { Machine } from "../../machine/machine.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
-import type { KeySettings } from "../state/deduplication.js";
+import { DEFAULT_KEY_BYTES, type KeySettings } from "../state/deduplication.js";
 import type { CallListeners } from "../state/interpreter.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
@@ -41,6 +41,7 @@ export interface CallStats extends TimerCounts {
   readonly overdueTimers: number;
   /** The memory of the idempotency keys, as `keys.maxBytes` counts it. */
   readonly keyBytes: number;
+  readonly maxKeyBytes: number;
   readonly liveQueries: number;
 }
 
@@ -105,11 +106,14 @@ export class Calls implements CallListeners {
   }
 
   stats(): CallStats {
-    const { deduplication, time } = this.#options.interpreter;
+    const { interpreter, keys, runtime } = this.#options;
+    const { deduplication, time } = interpreter;
     return {
       ...this.#counts,
       overdueTimers: this.#scheduler?.overdue ?? 0,
-      keyBytes: deduplication.keyBytesAt(time),
+      // The log's time stands still while no command arrives.
+      keyBytes: deduplication.keyBytesAt(Math.max(time, runtime.timeOfDay())),
+      maxKeyBytes: keys?.maxBytes ?? DEFAULT_KEY_BYTES,
       liveQueries: this.watches.size,
     };
   }

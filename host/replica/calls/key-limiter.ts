@@ -5,6 +5,7 @@
  */
 
 import type { RaftNode } from "../../node/raft-node.js";
+import type { Notices } from "../notices.js";
 import { BYTES_PER_KEY, keyFieldsOf, markRoom } from "../state/deduplication.js";
 import { decodeEntry, type Entry, EntryKind, kindOfEntry } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
@@ -14,6 +15,13 @@ const BYTES_PER_CALL = 64 << 10;
 const MIN_IN_FLIGHT = 16;
 /** A keyed command is not refused while this share of the keys' memory is free, however large its outcomes were. */
 const MAX_UNUSED_SHARE = 1 / 8;
+
+/** The share of the memory at which the operator is warned, and the one below which the warning is over. */
+const WARNING_SHARE = 0.8;
+const RECOVERED_SHARE = 0.7;
+/** The topics of the notices. */
+const NEARLY_FULL = "keys nearly full";
+const FULL = "keys full";
 
 export class KeyLimiter {
   /** The memory that is reserved for keyed commands in flight, in the order of the log. */
@@ -25,6 +33,7 @@ export class KeyLimiter {
   constructor(
     private readonly node: RaftNode<void>,
     private readonly interpreter: Interpreter,
+    private readonly notices: Notices,
   ) {}
 
   /**
@@ -61,6 +70,7 @@ export class KeyLimiter {
     const needed = own + Math.min(expected ?? 0, maxBytes * MAX_UNUSED_SHARE);
     const hasRoom = used === 0 || needed <= free;
     markRoom(entry, hasRoom);
+    this.#report(used, maxBytes, hasRoom);
     if (!hasRoom) return true;
     const inFlight = this.#reservations.length;
     if (inFlight > 0 && this.#reservedBytes + needed > free) return false;
@@ -71,6 +81,20 @@ export class KeyLimiter {
     this.#reservations.push({ index, bytes });
     this.#reservedBytes += bytes;
     return true;
+  }
+
+  /** Emits one notice when the memory is nearly full, and one when it is full. Both repeat after it has had room again. */
+  #report(used: number, maxBytes: number, hasRoom: boolean): void {
+    const share = used / maxBytes;
+    if (hasRoom && share < WARNING_SHARE) {
+      if (share < RECOVERED_SHARE) for (const topic of [NEARLY_FULL, FULL]) this.notices.clear(topic);
+      return;
+    }
+    const problem = hasRoom
+      ? `use ${Math.floor(100 * share)} % of their ${maxBytes} bytes. At the limit, calls with new keys fail`
+      : `fill their ${maxBytes} bytes, so calls with new keys fail`;
+    const message = `the idempotency keys ${problem} until keys expire: raise keys.maxBytes on all members, or lower keys.lifetime`;
+    this.notices.once({ kind: "keys-full", message }, hasRoom ? NEARLY_FULL : FULL);
   }
 }
 

@@ -48,7 +48,7 @@ export type Decision =
   | { readonly entry: Entry; readonly keep: (response: Uint8Array | null) => void };
 
 export const DEFAULT_KEY_LIFETIME = 86_400_000;
-const DEFAULT_KEY_BYTES = 128 << 20;
+export const DEFAULT_KEY_BYTES = 128 << 20;
 /** The memory of a stored key besides its characters and its response. */
 export const BYTES_PER_KEY = 512;
 const HASH_BYTES = 8;

@@ -54,4 +54,13 @@ export const CALL_MUTANTS: readonly HostMutant[] = [
     instead: "false",
     tests: ["tests/host/client/replica/attempts.test.ts"],
   },
+  {
+    name: "calls-fill-the-keys-silently",
+    rule: "The operator is told before the idempotency keys fill their memory.",
+    file: "host/replica/calls/key-limiter.ts",
+    text: "hasRoom && share < WARNING_SHARE",
+    instead: "hasRoom",
+    tests: ["tests/host/replica/calls/keys.test.ts"],
+    title: "tells the operator",
+  },
 ];

@@ -20,20 +20,23 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
       const shell = exec(${requests}, (_, output) => resolve(output));
       shell.stdout.on("data", (text) => text.includes("data: ") && shell.kill());
     }));
+    const requestId = "request-1";
     const event = { id: "payment-1", seat: "A1" };
     const watching = new AbortController(), { signal } = watching;
     const draw = (taken) => { console.log(outcome, "with", taken.length); watching.abort(); };
     const MAIL_URL = "mail";
     const fetch = async (_, { body }) => { console.log("mail", JSON.parse(body).seat); setTimeout(() => replica.stop()); return { ok: true }; };`;
-  const rest = ["import { connect }", "event.id", "draw(", "sendTicket"].map(block);
+  const rest = ["import { connect }", "requestId", "event.id", "draw("].map(block);
   const output = await reader.run(
     block('name: "seats"'),
     block("serveReplica"),
     between,
     ...rest,
+    `console.log("again", await replica.commands.paid({ seat: event.seat, payment: event.id }));`,
+    block("sendTicket"),
     "await replica.stopped; await served.stop();",
   );
-  for (const line of ['{"result":["A1"]}', 'data: ["A1"]', "[ 'A1', 'A2' ]", "sold with 2", "mail A1"])
+  for (const line of ['{"result":["A1"]}', 'data: ["A1"]', "[ 'A1', 'A2' ]", "sold with 3", "again sold", "mail A1"])
     expect(output).toContain(line);
 });
 

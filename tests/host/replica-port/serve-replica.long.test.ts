@@ -195,6 +195,7 @@ describe("serveReplica", () => {
     expect((await metrics()).match(/^metalraft_(timer|idem|live).*/gm)).toEqual([
       "metalraft_timers_overdue 0",
       expect.stringMatching(/^metalraft_idempotency_key_bytes 5\d\d$/),
+      "metalraft_idempotency_key_limit_bytes 134217728",
       "metalraft_live_queries 1",
       'metalraft_timer_runs_total{name="ring"} 1',
       'metalraft_timer_errors_total{name="ring"} 0',

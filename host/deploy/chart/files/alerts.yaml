@@ -141,6 +141,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The outbox {{ $labels.name }} of {{ $labels.job }} is stuck. The leader's notices say why.
+      - alert: MetalraftKeysNearlyFull
+        expr: max by (namespace, job) (metalraft_idempotency_key_bytes / metalraft_idempotency_key_limit_bytes) > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The idempotency keys of {{ $labels.job }} use {{ $value | humanizePercentage }} of their memory.
       - alert: MetalraftSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(metalraft_wal_sync_duration_seconds_bucket[5m])))

@@ -2,9 +2,11 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Readable } from "node:stream";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { succeeds } from "../../../../host/base/runtime.js";
 import { BusyError, defineMachine, startReplica } from "../../../../host/index.js";
 import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { KeyLimitError, KeyReusedError } from "../../../../host/replica/errors.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
 import { Deduplication, encodeKeyedCommand, markRoom } from "../../../../host/replica/state/deduplication.js";
 import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
@@ -63,6 +65,26 @@ describe("a command with a key", () => {
     await cluster.sleep(short.id * 2000);
     expect(await cluster.settle(short.commands.add("e", { key: "e" }))).toBe(5);
     expect(await cluster.settle(short.commands.add("a", key))).toBe(1);
+  });
+
+  it("tells the operator before the memory is full, when it is, and again after it has had room", async () => {
+    const cluster = new VirtualCluster(3);
+    const [, follower] = await cluster.startAll(journal, () => ({ keys: { maxBytes: 20_000, lifetime: 60_000 } }));
+    const told = () =>
+      cluster.notices.flatMap((notice) => /^the idempotency keys (use 8|fill)/.exec(notice)?.[1] ?? []);
+    const fill = async (prefix: string) => {
+      for (let count = 0; count < 50; count++) {
+        const before = told();
+        const isDone = await cluster.settle(succeeds(follower.commands.add("a", { key: prefix + count })));
+        if (!isDone) expect(before).toContain("use 8");
+      }
+    };
+    await fill("first");
+    expect(told()).toEqual(["use 8", "fill"]);
+    await cluster.sleep(61_000);
+    expect((follower as unknown as RunningReplica).calls.stats()).toMatchObject({ keyBytes: 0, maxKeyBytes: 20_000 });
+    await fill("second");
+    expect(told()).toEqual(["use 8", "fill", "use 8", "fill"]);
   });
 
   it.each([0, 20])("stays within the memory in a burst of large outcomes, after %i small ones", async (small) => {
