@@ -1,6 +1,8 @@
 /** Makes a replica's store from the functions of a durable machine. */
 
 import { expectWhole, isBytes } from "../base/checks.js";
+import { createSha256 } from "../base/system.js";
+import { TIME_SLICER } from "../base/time-slicer.js";
 import { streamOf } from "./byte-stream.js";
 import { checkData, encodeData } from "./codec.js";
 import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
@@ -146,15 +148,9 @@ export function storeOf<Store>(
   };
   if (newest !== undefined)
     store.comparedState = (resume, digest = newest) => reads.track(readDigest(definition, digest, store.state, resume));
+  // The comparison after the activation reports a digest that fails.
   if (first[ISOLATION] !== undefined)
-    store.rehearsedState = async function* (db, digest = newest) {
-      const bytes = selectNumber(
-        db as SqliteDatabase,
-        "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size",
-      );
-      if (bytes > MAX_COMPARED_REHEARSAL_BYTES) throw new RangeError("the database is too large");
-      yield* bytesOfDigest(definition, await digest?.read(db, () => undefined));
-    };
+    store.hashRehearsed = (db, digest) => hashDatabase(definition, db as SqliteDatabase, digest).catch(() => undefined);
   return store;
 }
 
@@ -292,6 +288,18 @@ async function* readDigest<Store>(
   } finally {
     view?.close();
   }
+}
+
+/** Hashes the digest of a database inside a transaction; undefined if commands would wait too long for that. */
+async function hashDatabase(machine: { readonly name: string }, db: SqliteDatabase, digest: Digest | undefined) {
+  const bytes = selectNumber(db, "PRAGMA page_count") * selectNumber(db, "PRAGMA page_size");
+  if (bytes > MAX_COMPARED_REHEARSAL_BYTES) return undefined;
+  const hash = createSha256();
+  for await (const piece of bytesOfDigest(machine, await digest?.read(db, () => undefined))) {
+    hash.update(piece);
+    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
+  }
+  return hash.digest().join();
 }
 
 async function* bytesOfDigest({ name }: { readonly name: string }, digest: unknown): AsyncGenerator<Uint8Array> {

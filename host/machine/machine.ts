@@ -229,8 +229,8 @@ export interface StateStore<State = unknown> {
    * @param digest for a durable store, that of the active version
    */
   comparedState?(resume: () => void, digest?: Digest): AsyncIterable<Uint8Array>;
-  /** Like `comparedState`, for the state inside `rehearse`. Without this method, rehearsals are not compared. */
-  rehearsedState?(state: unknown, digest?: Digest): AsyncIterable<Uint8Array>;
+  /** Hashes the state inside `rehearse`, for a comparison of the results; undefined if that is not possible. */
+  hashRehearsed?(state: unknown, digest?: Digest): Promise<string | undefined>;
   /** Roughly how many bytes the last comparison has read, if it gave only their hash. */
   readonly hashedBytes?: number;
   /**

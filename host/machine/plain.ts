@@ -153,12 +153,13 @@ class PlainStore<State> implements StateStore<State> {
     yield* joinFrames(frames);
   }
 
-  comparedState(): AsyncGenerator<Uint8Array> {
-    return this.rehearsedState(this.state);
+  async hashRehearsed(state: unknown): Promise<string> {
+    const { high, low } = await this.slicer.finish(hashInSteps(state as object));
+    return `${high} ${low}`;
   }
 
-  async *rehearsedState(state: unknown): AsyncGenerator<Uint8Array> {
-    const { high, low, words } = await this.slicer.finish(hashInSteps(state as object));
+  async *comparedState(): AsyncGenerator<Uint8Array> {
+    const { high, low, words } = await this.slicer.finish(hashInSteps(this.state as object));
     this.hashedBytes = BYTES_PER_WORD * words;
     const hash = new FieldWriter(8);
     hash.u32(low >>> 0);

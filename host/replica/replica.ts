@@ -461,7 +461,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
         onResult: (differing, compared) => {
-          this.calls.submitter.giveUpIfWrong();
+          this.calls.giveUpIfWrong();
           this.#guards.noteComparison(differing, compared);
         },
         rule: () => this.#guards.verdicts.rule,

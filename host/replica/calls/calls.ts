@@ -2,6 +2,7 @@
 
 import type { Machine } from "../../machine/machine.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
+import { STATE_DIFFERS } from "../../member/readiness.js";
 import { DEFAULT_KEY_BYTES, type KeySettings } from "../state/deduplication.js";
 import type { CallListeners } from "../state/interpreter.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
@@ -93,6 +94,13 @@ export class Calls implements CallListeners {
   changed(): void {
     this.#scheduler?.changed();
     this.#options.onChange();
+  }
+
+  /** Fails the commands in flight and the live queries if this member's state has been found wrong. */
+  giveUpIfWrong(): void {
+    if (!this.#options.node.isCorrupt) return;
+    this.submitter.giveUp(STATE_DIFFERS);
+    this.watches.replaced();
   }
 
   /** Resolves when the query could run. A local query that follows has the same consistency. */

@@ -11,7 +11,6 @@
 
 import { invariant } from "../../base/invariant.js";
 import { encodeData } from "../../machine/codec.js";
-import { STATE_DIFFERS } from "../../member/readiness.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
@@ -168,10 +167,9 @@ export class Submitter implements SessionClient {
     }
   }
 
-  /** Gives up the pending commands if this member's state is wrong, because their outcomes would come from it. */
-  giveUpIfWrong(): void {
-    if (!this.#options.node.isCorrupt) return;
-    for (const pending of [...this.#queued(), ...this.#parked]) pending.expire(STATE_DIFFERS);
+  /** Ends the pending commands as their time limits would. */
+  giveUp(reason: string): void {
+    for (const pending of [...this.#queued(), ...this.#parked]) pending.expire(reason);
   }
 
   registered(nonce: unknown, session: number): void {

@@ -7,10 +7,10 @@
  * `transaction` may set one for its commands, as ORMs do.
  */
 
-import { createSha256, SHARED_CONTEXT } from "../../base/system.js";
+import { SHARED_CONTEXT } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
-import type { Digest, MaybePromise, StateStore } from "../../machine/machine.js";
+import type { MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
 import { Batches, type QueuedEntry } from "./batches.js";
 import { isActivation } from "./entry.js";
@@ -252,23 +252,6 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       // After `resume`, a restoration may close the store that is being read.
       if (!this.#isClosed && restoration === this.#restoration) onDigestError(error);
       throw error;
-    }
-  }
-
-  /** The hash of a state inside a rehearsal; undefined if the store cannot give one. */
-  async hashRehearsed(state: unknown, digest: Digest | undefined): Promise<string | undefined> {
-    const { slicer, store } = this.#options;
-    if (store.rehearsedState === undefined) return undefined;
-    const hash = createSha256();
-    try {
-      for await (const piece of store.rehearsedState(state, digest)) {
-        hash.update(piece);
-        if (!slicer.hasTime()) await slicer.next();
-      }
-      return hash.digest().join();
-    } catch {
-      // The comparison after the activation reports a digest that fails.
-      return undefined;
     }
   }
 

@@ -107,17 +107,17 @@ export class SchemaGuard {
    * @throws {MigrationError}
    */
   async rehearse(version: number, isHashed: boolean): Promise<Rehearsed> {
-    const { interpreter, machine, queue, store } = this.context;
+    const { interpreter, machine, store } = this.context;
     let { state } = store;
     let real: Columns | undefined;
     let hash: string | undefined;
     const inspect = async (migrated: unknown) => {
       state = migrated;
       if (this.expected.has(version)) real = columnsOf(migrated as SqliteDatabase);
-      if (isHashed) hash = await queue.hashRehearsed(migrated, machine.digest);
+      if (isHashed) hash = await store.hashRehearsed?.(migrated, machine.digest);
     };
     // Another store may allow no `await` in its transaction.
-    const undo = await interpreter.versions.rehearse(version, store.rehearsedState && inspect);
+    const undo = await interpreter.versions.rehearse(version, store.hashRehearsed && inspect);
     const newFields = version === machine.version ? this.stateChecks.findNewFields(state) : undefined;
     if (newFields !== undefined) throw new MigrationError(machine.name, version, new Error(newFields));
     if (!this.expected.has(version)) return { undo, hash };

@@ -23,6 +23,7 @@ const NEVER = new Promise<never>(() => undefined);
 export class SimulatedStore implements StateStore {
   readonly durability: Durability;
   readonly comparedState?: (resume: () => void, digest?: Digest) => AsyncGenerator<Uint8Array>;
+  readonly hashRehearsed?: NonNullable<StateStore["hashRehearsed"]>;
   /** The result of the latest call of the store, which `close` waits for. */
   #last: unknown;
   /** Snapshots and digests that are being read. */
@@ -37,6 +38,7 @@ export class SimulatedStore implements StateStore {
     const { crashPoint } = process;
     const comparedState = inner.comparedState?.bind(inner);
     if (comparedState !== undefined) this.comparedState = (resume, digest) => this.#read(comparedState(resume, digest));
+    if (inner.hashRehearsed !== undefined) this.hashRehearsed = inner.hashRehearsed.bind(inner);
     this.durability = {
       appliedIndex: () => this.#call(() => durability.appliedIndex()),
       transaction: (index, apply, kind) =>

@@ -126,6 +126,19 @@ describe("once outcomes differ", () => {
     await expect(cluster.command(3, "add")).rejects.toThrow(CorruptError);
   });
 
+  it("a wrong member ends its live queries, although nothing changes", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("note");
+    const seen: unknown[] = [];
+    const watch = async () => {
+      for await (const lines of cluster.member(3).watch["lines"]?.() ?? []) seen.push(lines);
+    };
+    watch().catch((error: unknown) => seen.push(error));
+    await cluster.sleep(100);
+    await cluster.compare();
+    expect(seen).toEqual(["b", expect.any(CorruptError)]);
+  });
+
   it("a member that has missed its verdict gets it later", async () => {
     const cluster = await new Cluster(notes, "aab").run();
     await cluster.diverge("note");
