@@ -124,6 +124,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly credentials?: CredentialSource | undefined;
   /** Whether the replica runs alone, without a network. See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
+  /** Whether these settings are refused on an empty directory, so that they never create a second cluster. */
+  readonly needsDirectory?: boolean;
   /** Opens the backup that a new member begins with. */
   readonly restore?: (() => BackupContents) | undefined;
   /** Writes a backup to a file; undefined where there are no files. */

@@ -5,7 +5,8 @@ import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import type { NodeRecord } from "../member/directory/node-record.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/options.js";
 import { DEFAULT_CLIENT_RATE } from "../port/net/rate-limiter.js";
-import type { SocketAddress } from "../transport/address.js";
+import { parseAddress, type SocketAddress } from "../transport/address.js";
+import { isExposed } from "../transport/exposure.js";
 import type { CredentialFiles } from "../transport/tls/credentials.js";
 import type { TlsMode } from "../transport/tls/mode.js";
 import type { Passwords } from "./auth/passwords.js";
@@ -33,6 +34,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly origin: NodeRecord["origin"];
   /** The initial members; none for a node that is added later. */
   readonly members: readonly MemberSpec[];
+  /** Whether the deployment has made sure that this is a new cluster, as a pod does. See {@link needsCreate}. */
+  readonly isNewCluster?: boolean | undefined;
   /** The new addresses, if all members have moved. */
   readonly moved?: readonly MemberSpec[] | undefined;
   /** Members whose addresses override the stored ones. The node registers its own (member/address-registration.ts). */
@@ -80,6 +83,15 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly onError?: ((error: unknown) => void) | undefined;
   readonly onLeader?: ((leader: number, term: number) => void) | undefined;
   readonly onMembers?: ((ids: readonly number[]) => void) | undefined;
+}
+
+/**
+ * Whether a node must find its directory created. On an empty one, as when its volume is not mounted, a node that lists
+ * only itself would create a second cluster. That is allowed only on loopback, or for a node that cannot get peers.
+ */
+export function needsCreate({ http, isNewCluster, listen, members }: ServerConfig): boolean {
+  if (isNewCluster === true || listen === undefined || members.length !== 1) return false;
+  return [listen, http, ...members.map(({ raft }) => parseAddress(raft))].some(({ host }) => isExposed(host));
 }
 
 export const DEFAULT_TUNING: Omit<ServerTuning, "quotaBytes"> = {

@@ -1,19 +1,24 @@
 /** A server's log, snapshots and small files: in its data directory or, without one, in memory. */
 
 import { resolve } from "node:path";
+import { UsageError } from "../base/usage-error.js";
 import {
   checkDirectory,
+  hasLog,
   hasNodeFile,
   initialMembersOf,
   isNodeRecordLost,
   type NodeRecord,
   type NodeStart,
   readNodeRecord,
+  writeNodeRecord,
 } from "../member/directory/node-record.js";
 import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { expectKind, listIfThere } from "../storage/fs/directory-kind.js";
+import type { FileSystem } from "../storage/fs/file-system.js";
 import { OwnerFile } from "../storage/fs/owner-file.js";
 import { MemoryStorage } from "../storage/memory.js";
+import { writeOffline } from "../storage/offline-writes.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { type WalStats, WalStorage } from "../storage/wal/wal.js";
@@ -22,11 +27,11 @@ import { formatAddress, type SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
 import type { UsersMemory } from "./auth/auth-activation.js";
-import type { ClusterKind } from "./cluster/cluster-kind.js";
+import { type ClusterKind, clusterKindOf } from "./cluster/cluster-kind.js";
 import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-record.js";
-import type { ServerConfig } from "./config.js";
+import { needsCreate, type ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
-import { formatMember } from "./lifecycle/cluster-spec.js";
+import { formatMember, type MemberSpec } from "./lifecycle/cluster-spec.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
 import { recordOf } from "./lifecycle/tls-settings.js";
@@ -76,12 +81,8 @@ export function openPersistence(
   });
   let hasRun = false;
   const storage = new WalStorage({
-    directory: data,
-    fileSystem,
-    // node.json says more.
-    notesOwner: false,
+    ...logOptions(data, fileSystem, runtime),
     describeLoss: () => (hasRun ? `${data} holds node ${config.id}, but its log (wal-*.log) is missing` : undefined),
-    random: () => Buffer.from(runtime.randomBytes(4)).readUInt32LE(),
     onSync,
     onNotice: (torn) => events.tornTail(torn),
   });
@@ -115,6 +116,12 @@ export function openPersistence(
       }
       checkDirectory(data, identity, fileSystem);
       hasRun = hasNodeFile(data, fileSystem);
+      if (!hasRun && !hasLog(data, fileSystem) && needsCreate(config)) {
+        throw new UsageError(
+          `${data} is empty, so node ${config.id} would create a new cluster. If it has run before, mount its volume. ` +
+            "Otherwise, first run metalraft create once, with the flags of serve",
+        );
+      }
       if (listIfThere(data, fileSystem).includes(ROSTER_FILE)) roster.load();
       record.load(config.identity || BigInt(roster.facts.identity ?? NO_IDENTITY));
       if (isNodeRecordLost(data, fileSystem)) {
@@ -123,6 +130,7 @@ export function openPersistence(
         );
       }
       const found = readNodeRecord(data, fileSystem);
+      if (roster.facts.hasLog) expectSameWitnesses(found?.start?.members ?? [], config.members);
       return found && initialMembersOf(found);
     },
     recordOwner: async () => {
@@ -140,6 +148,39 @@ export function openPersistence(
       await Promise.all([usersMemory.close(), record.close(), roster.idle()]);
     },
   };
+}
+
+/**
+ * Creates the directory of a new cluster's only node: an empty log, and node.json. It opens no port.
+ * @throws {UsageError} if a node has run there
+ */
+export async function createDirectory(
+  config: ServerConfig & { readonly data: string },
+  fileSystem: FileSystem,
+  runtime: ServerEnvironment["runtime"],
+): Promise<void> {
+  const { boards, data } = config;
+  expectKind("server", data, fileSystem);
+  if (hasNodeFile(data, fileSystem))
+    throw new UsageError(`${data} already holds a node: start it with metalraft serve`);
+  await writeOffline(new WalStorage(logOptions(data, fileSystem, runtime)), ({ lastIndex }) => {
+    if (lastIndex > 0) throw new UsageError(`${data} already holds a log: start it with metalraft serve`);
+  });
+  await writeNodeRecord(data, identityOf(config, clusterKindOf(boards, runtime)), fileSystem);
+}
+
+function logOptions(directory: string, fileSystem: FileSystem, { randomBytes }: ServerEnvironment["runtime"]) {
+  // node.json says more than the note of the owner.
+  return { directory, fileSystem, notesOwner: false, random: () => Buffer.from(randomBytes(4)).readUInt32LE() };
+}
+
+/** Refuses a list that turns an initial member into a witness, or back. A witness has no values to serve. */
+function expectSameWitnesses(recorded: readonly string[], members: readonly MemberSpec[]): void {
+  for (const { id, witness } of members) {
+    const before = recorded.find((member) => Number.parseInt(member, 10) === id);
+    if (before !== undefined && before.includes(",witness") !== witness)
+      throw new UsageError(`members[${id}].witness was ${!witness} at the first start, and cannot change: set it back`);
+  }
 }
 
 function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {

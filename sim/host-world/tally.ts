@@ -68,6 +68,7 @@ const SERVER_PROBES: readonly string[] = [
   "second clusters noticed",
   "empty majorities that wait",
   "lists that differ",
+  "empty founders refused",
   "old pods returned after a restore",
   "servers moved",
   "single servers moved",

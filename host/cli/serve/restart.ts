@@ -1,6 +1,9 @@
 /** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
-import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/node-record.js";
+import { join } from "node:path";
+import { hasLog, type NodeRecord, type NodeStart, readTextIfThere } from "../../member/directory/node-record.js";
+import { type MemberFacts, parseFacts, ROSTER_FILE } from "../../member/directory/record.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
@@ -28,7 +31,7 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
   if (said === undefined && missing.length > 0) {
     const why = hasLog(data)
       ? `${data} holds a node's log, but node.json, which names the node, is missing or empty. Restore it, or repeat all flags of the first start`
-      : `no node has run in ${data} yet, so it has no saved settings`;
+      : `no node has run in ${data} yet, so it has no saved settings. Is its volume mounted?`;
     throw new UsageError(`${missing.join(" and ")} must be given: ${why}`);
   }
   // The settings of one transport do not apply to another.
@@ -81,6 +84,8 @@ export interface StartPlan extends ServePlan {
   readonly moved: readonly MemberFlag[];
   /** The flags name other members than the first start did, which changes nothing. */
   readonly isOverruled: boolean;
+  /** The flags name other members than the first start did, and count, because the node is still waiting for its cluster. */
+  readonly hasNewList?: true;
 }
 
 /**
@@ -105,7 +110,16 @@ export function planStart(
   const isInitialMember = again === undefined && said?.origin === "first" && plan.origin === "first";
   const initialMembers = isInitialMember ? initialMembersIn(said.start?.members ?? []) : [];
   if (initialMembers.length === 0) return { ...plan, moved, isOverruled: false };
-  return { ...plan, ...goOnWith(initialMembers, plan.members), moved };
+  const kept = goOnWith(initialMembers, plan.members);
+  if (kept.isOverruled && initialMembers.length > 1 && isWaiting(directory, flags.id))
+    return { ...plan, moved, isOverruled: false, hasNewList: true };
+  return { ...plan, ...kept, moved };
+}
+
+/** Whether a node has started in this directory, and has never had an entry. */
+function isWaiting(directory: string, id: number): boolean {
+  const facts = parseFacts<MemberFacts>(readTextIfThere(join(directory, ROSTER_FILE), new NodeFileSystem()));
+  return facts?.hasLog === false && facts.storages[id] !== undefined;
 }
 
 /**
@@ -133,8 +147,8 @@ function initialMembersIn(members: readonly string[]): MemberFlag[] {
  * @throws {UsageError} when the directory lacks it
  */
 function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeRecord): ServePlan | undefined {
-  const { bootstrap, http, join, listen, member: members } = flags;
-  if (said === undefined || bootstrap === true || join !== undefined || members !== undefined) return undefined;
+  const { bootstrap, http, listen, member: members } = flags;
+  if (said === undefined || bootstrap === true || flags.join !== undefined || members !== undefined) return undefined;
   const { origin, start } = said;
   if (start === undefined) {
     const way = origin === "joined" ? "--join, --listen and --http" : "--member or --bootstrap";

@@ -2,8 +2,11 @@
 
 import type { Logger } from "#included/pino";
 import { founderNotice } from "../../member/notices.js";
-import { type ServerConfig, tuningOf } from "../../server/config.js";
+import { SYSTEM_RUNTIME } from "../../port/runtime.js";
+import { needsCreate, type ServerConfig, tuningOf } from "../../server/config.js";
+import { createDirectory } from "../../server/persistence.js";
 import { Server } from "../../server/server.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
 import type { NodeFlags } from "../flags/node-flags.js";
@@ -86,6 +89,7 @@ export interface ServedOptions
       | "hostName"
       | "loginHeaders"
       | "boards"
+      | "isNewCluster"
     > {
   readonly data: string;
   readonly listen: SocketAddress;
@@ -105,6 +109,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     data,
     origin,
     members,
+    isNewCluster: options.isNewCluster,
     listed: options.listed,
     moved,
     join,
@@ -125,6 +130,11 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
   };
 }
 
+/** Creates the node's directory, for `metalraft create`. */
+export function createNode(options: ServedOptions, log: Logger): Promise<void> {
+  return createDirectory({ ...configOf(options, log), data: options.data }, new NodeFileSystem(), SYSTEM_RUNTIME);
+}
+
 /**
  * Starts a node, and serves until the process is asked to stop or the node cannot continue.
  * @returns the stopped node; undefined if the process was asked to stop before it had started.
@@ -136,7 +146,9 @@ export async function serveUntilStopped(
 ): Promise<Server | undefined> {
   const cancel = new AbortController();
   const onLeader = (leader: number, term: number) => report({ kind: "leader", leader, term });
-  let warning = options.foundsAlone === true ? founderNotice(options.id, FOUNDER_REMEDY) : undefined;
+  const config = configOf(options, log);
+  let warning =
+    options.foundsAlone === true && !needsCreate(config) ? founderNotice(options.id, FOUNDER_REMEDY) : undefined;
   const onMembers = (ids: readonly number[]) => {
     report({ kind: "members", members: [...ids] });
     if (warning === undefined || ids.length < 2) return;
@@ -144,7 +156,7 @@ export async function serveUntilStopped(
     warning = undefined;
   };
   const tracing = await openTracing(options, options, log);
-  const node = new Server({ ...configOf(options, log), tracing, signal: cancel.signal, onLeader, onMembers });
+  const node = new Server({ ...config, tracing, signal: cancel.signal, onLeader, onMembers });
   describe(() => ({
     term: node.status.term,
     ...(tracing?.traceId === undefined ? {} : { trace_id: tracing.traceId }),

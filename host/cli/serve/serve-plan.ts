@@ -42,7 +42,7 @@ export function planServe(flags: ServeAddressFlags): ServePlan {
   if (ways !== 1) {
     throw new UsageError(
       `${ways === 0 ? "nothing says" : "these flags contradict each other about"} which cluster this is: give --member for ` +
-        "each of the first members, or --bootstrap for a first node alone, or --join for one that will be added " +
+        "each of the first members, or --bootstrap (beyond loopback: metalraft create) for a first node alone, or --join for one that will be added " +
         "(metalraft add)",
     );
   }

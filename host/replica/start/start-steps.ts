@@ -61,11 +61,11 @@ export class StartSteps implements StartHooks {
   async accepted(): Promise<void> {
     await this.context.queue.drained();
     this.options.lone.check();
+    this.#guardFounder();
     this.context.phases.loaded();
     this.options.onLoaded();
     const message = checkMemberOptions(this.context, this.options.parts);
-    if (message === undefined) this.#monitorFounder();
-    else this.context.notice({ kind: "members-ignored", message });
+    if (message !== undefined) this.context.notice({ kind: "members-ignored", message });
   }
 
   /**
@@ -84,18 +84,26 @@ export class StartSteps implements StartHooks {
     return this.options.lone.isAlone;
   }
 
-  /** Warns once a lone founder gets peers: with an empty directory, its settings would found a second cluster. */
-  #monitorFounder(): void {
+  /**
+   * Guards a member whose settings would create a second cluster on an empty directory. It does not start if it has
+   * peers, and it warns when it gets the first one.
+   */
+  #guardFounder(): void {
     const { id, node, notices } = this.context;
-    const { events, parts } = this.options;
-    if (parts.join !== undefined || parts.members.length > 1 || parts.disk === undefined) return;
-    const check = (members: readonly Member[]) => {
-      const peer = members.find((member) => member.id !== id);
-      if (peer === undefined) return;
-      const remedy = `restart it with join: "${peer.address}" and its own address, and without members or restore`;
-      notices.once(founderNotice(id, remedy), "founder");
+    const { disk, join, members, needsDirectory, standalone } = this.options.parts;
+    if (join !== undefined || members.length > 1 || disk === undefined || needsDirectory || standalone) return;
+    const noticeFor = (present: readonly Member[]) => {
+      const peer = present.find((member) => member.id !== id);
+      const remedy = `restart it with join: "${peer?.address}" and its own address, and without members or restore`;
+      return peer && founderNotice(id, remedy);
     };
-    events.on("members", check, node.members());
+    const refusal = noticeFor(node.members());
+    if (refusal !== undefined) throw new RangeError(refusal.message);
+    const warn = (present: readonly Member[]) => {
+      const notice = noticeFor(present);
+      if (notice !== undefined) notices.once(notice, "founder");
+    };
+    this.options.events.on("members", warn, []);
   }
 
   async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {

@@ -114,7 +114,10 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
 type CheckedOptions = ReplicaOptions<PemInput> & { readonly data?: string | undefined };
 
 /** The parts that connect a replica. */
-export type Connection = Pick<ReplicaParts, "transport" | "members" | "join" | "standalone" | "credentials"> & {
+export type Connection = Pick<
+  ReplicaParts,
+  "transport" | "members" | "join" | "standalone" | "needsDirectory" | "credentials"
+> & {
   /** Called when the replica has stopped, or has failed to start. */
   stopMonitors?(): void;
 };

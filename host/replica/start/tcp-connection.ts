@@ -5,9 +5,12 @@ import { isError } from "../../base/realms.js";
 import { sleep } from "../../base/runtime.js";
 import { MAX_REDIAL_MS } from "../../member/roster.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { isLogFile, listIfThere } from "../../storage/fs/directory-kind.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { TransportError } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../../transport/address.js";
 import { isOtherCluster } from "../../transport/cluster-identity.js";
+import { isExposed } from "../../transport/exposure.js";
 import { Names } from "../../transport/names.js";
 import type { Notice } from "../../transport/notice.js";
 import { type Greeting, greet } from "../../transport/tcp/greet.js";
@@ -45,6 +48,8 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     await record.update({ address });
   }
   const others = members.filter((member) => member.id !== id);
+  const needsDirectory = join === undefined && others.length === 0 && isExposed(parseAddress(address).host);
+  if (needsDirectory && options.data !== undefined && !record.hasRun) expectLog(options.data, address);
   for (const notice of [{ id, address }, ...others].map(checkWildcard)) if (notice !== undefined) events.notice(notice);
   const { listen = address } = options;
   const onNotice = (notice: Notice) => {
@@ -74,10 +79,20 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     running.abort();
     names.close();
   };
-  const connection = { transport, members, credentials: tls, stopMonitors };
+  const connection = { transport, members, needsDirectory, credentials: tls, stopMonitors };
   if (joinAddress === undefined) return connection;
   const contact = async (signal?: AbortSignal) => ({ id: (await reach(joinAddress, signal)).id, address: joinAddress });
   return { ...connection, join: { address, contact } };
+}
+
+/** Refuses an empty directory for a member that names no peers: its volume may only be missing. */
+function expectLog(directory: string, address: string): void {
+  if (listIfThere(directory, new NodeFileSystem()).some(isLogFile)) return;
+  throw new RangeError(
+    `${directory} is empty, so this member would create a cluster of its own at ${address}. If it has run before, ` +
+      `mount its volume. For a new cluster, start it once with address: "127.0.0.1:${parseAddress(address).port}" ` +
+      "and without members, or list all members",
+  );
 }
 
 /**

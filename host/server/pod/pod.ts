@@ -53,7 +53,8 @@ export interface PodOptions extends DiscoveryOptions, ScalingOptions {
 }
 
 /** The part of a server's configuration that the pod decides. */
-export interface PodNode extends Pick<ServerConfig, "id" | "origin" | "members" | "identity" | "hostName"> {
+export interface PodNode
+  extends Pick<ServerConfig, "id" | "origin" | "members" | "identity" | "hostName" | "isNewCluster"> {
   readonly data: string;
   readonly join: readonly SocketAddress[];
 }
@@ -211,7 +212,8 @@ export class Pod {
   #node({ data, id, identity, origin }: Omit<StoredNode, "others">, join: readonly SocketAddress[]): PodNode {
     const own = this.options.set.member(id);
     const hostName = parseAddress(own.http).host;
-    return { id, data, origin, identity, join, hostName, members: origin === "first" ? [own] : [] };
+    const isFirst = origin === "first";
+    return { id, data, origin, identity, join, hostName, members: isFirst ? [own] : [], isNewCluster: isFirst };
   }
 }
 

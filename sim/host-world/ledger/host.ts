@@ -376,6 +376,11 @@ export class LedgerHost extends ReplicaHost {
       world.hosts.some(hasPassed) && !world.hosts.some((each) => each.state !== "retired" && hasPassed(each));
     if (isLostWithThem && message.includes("If all of those are lost"))
       world.endAt("every migrated member is lost before another member has copied its state");
+    if (message.includes("has peers, but its settings name none")) {
+      this.listed = undefined;
+      this.backup = undefined;
+      return expect("founders without join refused");
+    }
     if (message.includes("migrate()")) return expect("members stopped by a migration");
     // With `restore` and a list that has changed since, it derives another identity.
     const isRefusal = error instanceof LostDataError || error instanceof ForeignMajorityError;

@@ -140,7 +140,7 @@ export abstract class SimCluster {
       const isMajority = wanted.length >= 3 && root.random.oneIn(2);
       const others = shuffled(wanted, root.random);
       const emptied = others.splice(0, isMajority ? (wanted.length >> 1) + 1 : 1);
-      if (wanted.length < 2 || !emptied.every((host) => this.asksWhenEmpty(host))) return;
+      if (!this.keepsIdWhenEmpty()) return;
       await this.until(() => wanted.every(({ up }) => up?.isKnownToAll));
       if (!world.faults.on) return;
       world.faults.count("empty-volume", () => `the volumes of nodes ${emptied.map(({ id }) => id)} are not mounted`);
@@ -266,8 +266,8 @@ export abstract class SimCluster {
   /** Runs when a restored cluster has settled, and before its clients begin. */
   protected afterRestore?(): Promise<void>;
 
-  /** Whether a machine without its data keeps its id and waits for other members. A pod draws a new id. */
-  protected asksWhenEmpty(_host: ServerHost): boolean {
+  /** Whether a machine without its data keeps its id. A pod draws a new one. */
+  protected keepsIdWhenEmpty(): boolean {
     return false;
   }
 
@@ -464,10 +464,13 @@ export abstract class SimCluster {
     old.isOver = true;
     this.#workloads = [];
     const { length } = this.wanted;
+    const oldIndex = this.#lastIndex();
     this.abandon();
     await world.sleep(DRAIN_MS);
     this.deploy(length, backup);
     await this.settled();
+    if (this.wanted.some(({ up }) => (up?.status.snapshotIndex ?? 0) <= oldIndex))
+      world.violate("restore", `the restored cluster gives out indexes up to ${oldIndex} again, as entity tags`);
     await this.afterRestore?.();
     const { revision, values } = await this.#list();
     const restored = new Set(reads.map((read) => old.history.operations[read]));

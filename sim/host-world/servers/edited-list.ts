@@ -114,7 +114,7 @@ export class EditedList {
     const members = id === 1 ? MEMBERS.slice(0, 1) : this.#listedByStrangers;
     const listed = id === 1 ? this.#listed : members;
     try {
-      await process.serve({ id, data: VOLUME_PATH, origin: "first", members, listed }, () => {
+      await process.serve({ id, data: VOLUME_PATH, origin: "first", members, listed, isNewCluster: true }, () => {
         this.#onStart?.();
         this.#onStart = undefined;
         return undefined;

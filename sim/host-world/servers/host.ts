@@ -148,6 +148,8 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
         if (!incarnation.alive) return;
         if (isSimulated(error)) world.probe("servers ended by an error of the disk");
         else if (this.#isUnmounted && error instanceof LostDataError) world.probe("empty volumes refused");
+        else if (this.#isUnmounted && describeError(error).includes("metalraft create"))
+          world.probe("empty founders refused");
         else world.violate("server failure", `node ${id}: ${describeError(error)}`);
         this.end("kill");
       },

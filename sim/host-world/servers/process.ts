@@ -9,6 +9,7 @@ import { Passwords } from "../../../host/server/auth/passwords.js";
 import type { ServerConfig } from "../../../host/server/config.js";
 import type { ServerEnvironment } from "../../../host/server/environment/environment.js";
 import type { MemberClient } from "../../../host/server/environment/member-client.js";
+import { createDirectory } from "../../../host/server/persistence.js";
 import { Server } from "../../../host/server/server.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
@@ -27,7 +28,7 @@ const QUOTA_BYTES = 64 << 20;
 /** The part of a server's configuration that its deployment decides. */
 export type NodeConfig = Pick<
   ServerConfig,
-  "id" | "data" | "origin" | "members" | "listed" | "moved" | "join" | "identity" | "loginHeaders"
+  "id" | "data" | "origin" | "members" | "listed" | "moved" | "join" | "identity" | "loginHeaders" | "isNewCluster"
 >;
 
 /** Logic that runs beside a server, as `Companion` does in the command. */
@@ -108,6 +109,11 @@ export class ServerProcess {
     } finally {
       this.closeEndpoint();
     }
+  }
+
+  /** Runs `metalraft create`. */
+  create(config: NodeConfig & { readonly data: string }): Promise<void> {
+    return createDirectory({ ...this.#commonConfig(), ...config }, this.fileSystem, this.runtime);
   }
 
   /** Starts a server that no client or peer can call. */

@@ -34,8 +34,6 @@ type Member = MemberSpec & { readonly http: string };
 
 export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
-  /** The machines whose flags bootstrap a cluster of one. */
-  readonly #loneFounders = new Set<ServerHost>();
   /** The machines whose flags have a wrong list of the initial members, with that list. */
   readonly #wrongLists = new Map<ServerHost, readonly Member[]>();
   /** The ids that the operator has begun to remove. Their machines stay wanted until they are retired. */
@@ -174,8 +172,8 @@ export class ServeCluster extends SimCluster {
     world.probe("servers recovered");
   }
 
-  protected override asksWhenEmpty(host: ServerHost): boolean {
-    return !this.#loneFounders.has(host);
+  protected override keepsIdWhenEmpty(): boolean {
+    return true;
   }
 
   /** Has several operators add learners at once: no change may undo another. The learners are removed afterwards. */
@@ -223,13 +221,14 @@ export class ServeCluster extends SimCluster {
     config: Pick<NodeConfig, "origin" | "members" | "join">,
     backup: Backup | undefined,
   ): ServerHost {
-    let unrestored = backup;
+    let isPrepared = backup === undefined && config.members.length !== 1;
     const host: ServerHost = this.addHost(parseAddress(member.raft).host, async (process) => {
-      if (unrestored !== undefined) {
-        // An interrupted restore says: empty the directory, and give the command again.
+      if (!isPrepared) {
+        // After an interruption, the operator empties the directory, and gives the command again.
         await deleteTree(process.fileSystem, VOLUME_PATH);
-        await restoreBackup(process, unrestored, VOLUME_PATH, member);
-        unrestored = undefined;
+        if (backup === undefined) await process.create({ ...config, id: member.id, data: VOLUME_PATH });
+        else await restoreBackup(process, backup, VOLUME_PATH, member);
+        isPrepared = true;
       }
       const members = this.#wrongLists.get(host) ?? config.members;
       await process.serve({
@@ -243,7 +242,6 @@ export class ServeCluster extends SimCluster {
       });
     });
     this.#members.set(host, member);
-    if (config.members.length === 1) this.#loneFounders.add(host);
     return host;
   }
 

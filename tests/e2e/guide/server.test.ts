@@ -47,9 +47,8 @@ test("etcd.md: moving from etcd", async () => {
 test("operations.md: growing, a disaster, traces, and a restored backup", async () => {
   const reader = new Reader();
   await reader.type(...commands("operations", "openssl rand"), "metalraft certs");
-  await reader.type(...commands("operations", "--bootstrap"), `metalraft put kept yes ${NODE_1}`);
+  await reader.type(...commands("operations", "metalraft create"), `metalraft put kept yes ${NODE_1}`);
   expect(await reader.type(...commands("operations", "metalraft members"))).toMatch(/^2\b.*voter/m);
-  expect(reader.servers.map(({ output }) => output.includes("join-missing"))).toEqual([true, false]);
   const curl = "curl -s --cacert certs/ca.pem --cert certs/client.pem --key certs/client-key.pem";
   expect(await reader.type(`${curl} https://10.0.0.1:8101/metrics`)).toContain("metalraft_cluster_identity{");
   await reader.stopServers();

@@ -5,11 +5,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { type ReplicaNotice, type ReplicaOptions, startReplica } from "../../../host/index.js";
 import { serveReplica } from "../../../host/server/index.js";
 import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
-import { freePort } from "../../support/processes/ports.js";
+import { freePort, freePorts } from "../../support/processes/ports.js";
 import { startTraffic } from "../../support/traffic.js";
 import { journal } from "../replica/machines.js";
 
-it("a founder is warned until it has join, and the commands of its second cluster can be saved", async () => {
+it("a founder on loopback is warned, and restarts only with join, and the commands of its second cluster can be saved", async () => {
   const directory = temporaryDirectory();
   const freeAddress = async () => `127.0.0.1:${await freePort()}`;
   const [one, two, three, listen] = [
@@ -30,8 +30,8 @@ it("a founder is warned until it has join, and the commands of its second cluste
   expect(noticed("join-missing")).toEqual([]);
   const joined = [await start(2, "2", { join: one }), await start(3, "3", { join: one })];
   for (const replica of [...joined, founder]) await replica.stop();
-  await (await start(1, "1")).stop();
-  expect(noticed("join-missing")).toEqual(Array(2).fill(expect.stringContaining(`join: "${two}"`)));
+  await expect(start(1, "1")).rejects.toThrow(`join: "${two}"`);
+  expect(noticed("join-missing")).toEqual([expect.stringContaining(`join: "${two}"`)]);
   await expect(start(1, "empty", { join: two, timeout: 100 })).rejects.toThrow("cannot join");
 
   const stray = await start(1, "stray");
@@ -58,5 +58,27 @@ it("a founder is warned until it has join, and the commands of its second cluste
   await expect(start(1, "empty", { join: two })).rejects.toThrow("its data is gone");
   const returned = await start(1, "1", { join: two });
   await traffic.finish(() => [returned, peer, third].map(({ queries }) => queries.lines()));
-  expect(noticed("join-missing")).toHaveLength(2);
+  expect(noticed("join-missing")).toHaveLength(1);
+});
+
+it("a replica that names no peers beyond loopback refuses an empty directory, and needs no join", async () => {
+  const directory = temporaryDirectory();
+  const [listen, other] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+  const start = async (data: string, more: ReplicaOptions) => {
+    const replica = await startReplica(journal, { data: join(directory, data), onNotice() {}, ...more });
+    onTestFinished(() => replica.stop());
+    return replica;
+  };
+  // A wildcard counts as beyond loopback, and leads to this computer.
+  const own = { address: listen.replace("127.0.0.1", "0.0.0.0"), listen };
+  const refusal = `mount its volume. For a new cluster, start it once with address: "${listen}"`;
+  await expect(start("1", own)).rejects.toThrow(refusal);
+  await expect(start("1", { id: 1, members: { 1: own.address }, listen })).rejects.toThrow(refusal);
+  await (await start("1", { address: listen })).stop();
+  const first = await start("1", own);
+  const second = await start("2", { id: 2, address: other, join: listen });
+  await second.commands.add("kept");
+  await first.stop();
+  await expect(start("unmounted", own)).rejects.toThrow(refusal);
+  expect(await (await start("1", own)).queries.lines()).toEqual(["kept"]);
 });

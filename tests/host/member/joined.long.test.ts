@@ -31,14 +31,18 @@ function starter() {
 
 test("a cluster that has grown from one moves as a whole, and replaces a member at its address", async () => {
   const start = starter();
-  const startAll = ([one, two, three]: number[]) =>
-    Promise.all([start(1, one), start(2, two, { join: addressAt(one) }), start(3, three, { join: addressAt(one) })]);
+  const startAll = ([one, two, three]: number[], more = {}) =>
+    Promise.all([
+      start(1, one, more),
+      start(2, two, { join: addressAt(one) }),
+      start(3, three, { join: addressAt(one) }),
+    ]);
   const before = await startAll(await freePorts(3));
   for (const replica of before) await replica.commands.add("before");
   for (const replica of before) await replica.stop();
 
   const ports = await freePorts(3);
-  const after = await startAll(ports);
+  const after = await startAll(ports, { join: addressAt(ports[1]) });
   await eventually(
     "the new addresses",
     () => after.every(({ address }, at) => address === addressAt(ports[at])) || undefined,
@@ -65,14 +69,14 @@ test("after a move of all, members that have a leader without their founder stil
   await eventually("a leader", () => second.leader || undefined);
   // Its last attempt without a leader ends meanwhile.
   await setTimeout(500);
-  expect(await (await start(1, moved[0])).commands.add("after")).toBe(5);
+  expect(await (await start(1, moved[0], { join: addressAt(moved[1]) })).commands.add("after")).toBe(5);
 });
 
 test("after a move of all, members find each other through a contact that cannot be elected", async () => {
   const start = starter();
-  const startAll = async () => {
+  const startAll = async (hasPeers = false) => {
     const [first, ...rest] = await freePorts(4);
-    const founder = await start(1, first);
+    const founder = await start(1, first, hasPeers ? { join: addressAt(rest[0]) } : {});
     const joined = [];
     for (const [at, port] of rest.entries()) joined.push(await start(at + 2, port, { join: addressAt(first) }));
     return { founder, joined };
@@ -81,5 +85,5 @@ test("after a move of all, members find each other through a contact that cannot
   await founder.stop();
   for (const replica of joined) await replica.commands.add("without the founder");
   for (const replica of joined) await replica.stop();
-  expect(await (await startAll()).founder.commands.add("after")).toBe(4);
+  expect(await (await startAll(true)).founder.commands.add("after")).toBe(4);
 });

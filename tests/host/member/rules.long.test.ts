@@ -239,6 +239,16 @@ rule(
   },
 );
 
+test("a server with data refuses a list in which a witness has changed", async () => {
+  const site = new Site("server");
+  onTestFinished(() => site.close());
+  await site.found(1, 2);
+  await site.stop();
+  const entryOf = (id: number) => ({ raft: addressAt(site.ports[id]), http: addressAt((site.ports[id] ?? 0) + 1) });
+  const members = { 1: entryOf(1), 2: { ...entryOf(2), witness: true } };
+  await expect(site.start(1, { more: { members } })).rejects.toThrow("members[2].witness was false");
+});
+
 test("recover refuses the directory of a host of groups, and writes nothing", async () => {
   const site = new Site("groups");
   onTestFinished(() => site.close());

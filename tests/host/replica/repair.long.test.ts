@@ -90,8 +90,8 @@ test.each<[string, (bytes: Uint8Array) => Uint8Array]>([
 test.each([1, 3])("replica %i of a grown cluster has only its record, and waits for the others", async (id) => {
   const cluster = new VirtualCluster(1);
   const directories = new Directories(cluster);
-  const start = (one: number) => directories.start(one, one === 1 ? {} : { contact: 1 });
-  const replicas = [await start(1), await start(2), await start(3)];
+  const start = (one: number) => directories.start(one, { contact: one === 1 ? 2 : 1 });
+  const replicas = [await directories.start(1), await start(2), await start(3)];
   await cluster.settle(replicas[0]?.commands.add("kept") as Promise<number>);
   await cluster.settle(Promise.all(replicas.map((replica) => replica.stop())));
   directories.keepRecord(id);

@@ -55,6 +55,8 @@ describe("no rule is broken in runs that reach", () => {
     [["snapshots loaded beside idle watches"], "lag:3,kill,drop,delay", { users: true, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["empty volumes refused", "empty majorities that wait"], "empty-volume:10,kill,partition", {}],
+    [["empty founders refused"], "empty-volume:10", {}, { nodes: 1 }],
+    [["lists that differ"], "kill", {}, { steps: 3000 }],
     [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
     [["servers recovered with a loss"], "disaster:5", {}, { snapshotEntries: 0 }],
     [["mix-ups refused"], "mix-up,power,lost", {}],

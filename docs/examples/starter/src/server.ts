@@ -19,7 +19,8 @@ const replica = await startReplica(machine, {
   },
 }).catch((error: unknown) => {
   // The members in the data directory differ from those in the settings. A stack trace would not help with that.
-  if (!(error instanceof RangeError && /a cluster of|has begun to join/.test(error.message))) throw error;
+  if (!(error instanceof RangeError && /a cluster of|second cluster|has begun to join/.test(error.message)))
+    throw error;
   console.error(`${withVariables(error.message)}.`);
   console.error("Each member needs its own ID and DATA. Without MEMBERS, it also needs its own ADDRESS.");
   process.exit(1);

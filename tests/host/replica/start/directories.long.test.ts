@@ -16,6 +16,7 @@ const IN_CLUSTER = /^\[cluster] with 1,2,3$/;
 const GROW = /^refused: DATA holds a cluster of its own\. To add members to it, start it with address: "three"/;
 const USE_EMPTY = /^refused: DATA holds a cluster of its own\. To join one, use an empty directory$/;
 const GIVE_MEMBERS = /^refused: DATA belongs to a cluster of members 1, 2, 3\. Give exactly those as members/;
+const GIVE_JOIN = /^refused: member 3 has peers, but its settings name none.*join: "one"/;
 const CUT_OFF = /^\[cut off] with 1,2,3: DATA belongs to a cluster .* give members or join as before$/;
 const NOT_REPLACED = /^\[cluster] with 1,2,3: .* To replace member 2, use a new id and an empty directory$/;
 const NOT_RESTORED = /^\[(alone|cluster)] with [\d,]+: .* restore does nothing\. To go back to that backup/;
@@ -33,7 +34,7 @@ const TABLE: Record<string, (RegExp | [RegExp, RegExp])[]> = {
     [GIVE_MEMBERS, NOT_REPLACED],
     NOT_RESTORED,
   ],
-  joined: [CUT_OFF, IN_CLUSTER, IN_CLUSTER, NOT_REPLACED, NOT_RESTORED],
+  joined: [CUT_OFF, IN_CLUSTER, IN_CLUSTER, NOT_REPLACED, GIVE_JOIN],
   "last member": [/^\[cluster] with 3$/, GROW, LAST, LAST, NOT_RESTORED],
 };
 
