@@ -129,6 +129,6 @@ describe("replicas over TCP", () => {
     [{ timeout: -1 }, "timeout"],
     [{ capacity: { electionTimout: 5 } }, "no field electionTimout"],
   ])("refuse the options %o", async (options, message) => {
-    await expect(startReplica(journal, options as never)).rejects.toThrow(message);
+    await expect(startReplica(journal, { data: null, ...(options as object) })).rejects.toThrow(message);
   });
 });
