@@ -104,12 +104,12 @@ it.each([
   expect(() => execFileSync(join(place, "check"))).not.toThrow();
 });
 
-// Each pool was just enough with the core of release 1.3.2.
+// Each pool was just enough with a smaller core.
 it.each([
-  { kib: 93, enough: 96, settings: [], isFast: true },
-  { kib: 52, enough: 54, settings: [], isFast: false },
-  { kib: 96, enough: 98, settings: MACHINE, isFast: false },
-  { kib: 112, enough: 114, settings: [...MACHINE, "CONFIG_METALRAFT_MEMORY_IN_POOL"], isFast: false },
+  { kib: 96, enough: 98, settings: [], isFast: true },
+  { kib: 54, enough: 55, settings: [], isFast: false },
+  { kib: 98, enough: 99, settings: MACHINE, isFast: false },
+  { kib: 114, enough: 115, settings: [...MACHINE, "CONFIG_METALRAFT_MEMORY_IN_POOL"], isFast: false },
 ])("the build says that a fixed pool of $kib KiB must grow", ({ enough, isFast, kib, settings }) => {
   const place = mkdtempSync(join(directory, "pool-"));
   writeFileSync(join(place, "sdkconfig.h"), isFast ? "#define CONFIG_WAMR_INTERP_FAST 1" : "");

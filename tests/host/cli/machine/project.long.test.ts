@@ -150,7 +150,7 @@ test("--engine wamr takes the classic interpreter where it must, until the engin
 
 test.each([
   ["hybrid", "hybrid", 52],
-  ["wamr", "fast", 128],
+  ["wamr", "fast", 130],
 ])("an earlier project with %s keeps a pool that has no room for linear memory", patient, async (flag, engine, kib) => {
   const { at, project, update } = await largeProject("--engine", flag);
   const presets = `CONFIG_METALRAFT_CLUSTER_ID=7\nCONFIG_METALRAFT_POOL_KIB=${kib}\n`;
@@ -160,7 +160,7 @@ test.each([
   expect(project.pool).toMatchObject({ engine, reserve: 20 * 1024 });
 });
 
-test("a fixed pool grows if it held the machine only beside the core of release 1.3.2", patient, async () => {
+test("a fixed pool grows if it held the machine only beside a smaller core", patient, async () => {
   const { at, project, update } = await largeProject("--engine", "wamr");
   const room = () => roomOf(readMachine(project.imageMachine ?? ""), project.pool as Pool);
   const presets = (kib: number) => `CONFIG_WAMR_INTERP_CLASSIC=y\nCONFIG_METALRAFT_POOL_KIB=${kib}\n`;
