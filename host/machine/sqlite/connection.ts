@@ -92,7 +92,7 @@ export class Connection<Database extends SqliteDatabase> {
     this.#wrapSql("run", (text, call) => {
       // An older Bun hides the error of a script's BEGIN, so programs that rely on it need a savepoint in its place.
       if (!this.#isWriting || (splitsScripts && text.includes(";"))) return this.#exec(text, call);
-      return this.#guard(this.#describe(text), () => call(text));
+      return this.#guardScript(this.#describe(text), text, call);
     });
   }
 
@@ -319,8 +319,7 @@ export class Connection<Database extends SqliteDatabase> {
     if (!this.#isWriting) return this.#runScript(text, exec);
     const sql = this.#admit(text);
     const script = sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
-    const { pinned } = this;
-    return this.#guardScript(sql, () => (sql.isStructural && pinned ? pinned.runScript(script, exec) : exec(script)));
+    return this.#guardScript(sql, script, exec);
   }
 
   /** Runs a script. Outside of a transaction, each of its statements is checked by itself. */
@@ -335,11 +334,17 @@ export class Connection<Database extends SqliteDatabase> {
   /** Runs a call of the application that executes one statement. */
   #guard<Result>(sql: Sql, call: () => Result): Result {
     const { pinned } = this;
-    return this.#guardScript(sql, sql.isStructural && pinned ? () => pinned.runStatement(sql.text, call) : call);
+    return this.#execute(sql, sql.isStructural && pinned ? () => pinned.runStatement(sql.text, call) : call);
+  }
+
+  /** Like {@link #guard}, for a script in a handler. */
+  #guardScript(sql: Sql, script: string, exec: (text: string) => unknown): unknown {
+    const { pinned } = this;
+    return this.#execute(sql, () => (sql.isStructural && pinned ? pinned.runScript(script, exec) : exec(script)));
   }
 
   /** Runs a call of the application that executes SQL. */
-  #guardScript<Result>(sql: Sql, call: () => Result): Result {
+  #execute<Result>(sql: Sql, call: () => Result): Result {
     if (this.#isClosed) this.#refuse();
     this.pinned?.note(sql);
     if (this.scope === undefined && this.#notice !== undefined) this.#report(strayWriteNotice(sql.text));
