@@ -91,6 +91,7 @@ const settingsSchema = v.object({
       isApplication: v.exactOptional(v.boolean()),
       keyBytes: v.exactOptional(positive),
       hasCarelessCaller: v.exactOptional(v.boolean()),
+      startsEarlier: v.exactOptional(v.boolean()),
       hasVariedClients: v.exactOptional(v.boolean()),
       bundles: v.exactOptional(v.picklist(["founded", "adopted"])),
     }),

@@ -10,7 +10,8 @@ import { StoreAheadError } from "../../../host/replica/cluster/store-position.js
 import type { ReplicaNotice } from "../../../host/replica/notices.js";
 import type { BackupContents, BackupWriter, ReplicaParts } from "../../../host/replica/parts.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
-import { StateNeededError } from "../../../host/replica/state/interpreter.js";
+import { ClusterVersion } from "../../../host/replica/state/cluster-version.js";
+import { type AppliedCommand, StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
 import type { Incarnation } from "../kernel/incarnation.js";
@@ -34,6 +35,7 @@ import {
   plainLedger,
 } from "./machine.js";
 import type { Limit, Oracle, View } from "./oracle.js";
+import type { PinChecker } from "./pins.js";
 import { mayLoseWrites } from "./settings.js";
 import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
 import { type StepListener, Steps } from "./steps.js";
@@ -56,9 +58,10 @@ export interface LedgerContext extends DefectContext, DialContext, Pick<World, "
   readonly members: readonly LedgerHost[];
   readonly aims: { at(host: LedgerHost): StepListener; repeat(run: () => Promise<void>): Promise<void> };
   readonly goals: Set<Goal>;
+  readonly pins: PinChecker;
   readonly invariants: { watch(host: LedgerHost, replica: RunningReplica, isAlive: () => boolean): void };
   /** The settings that are the same in all releases. `storeMs` is the time of each call of a durable ledger's disk. */
-  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "stride" | "timerMs"> & {
+  readonly traits: Pick<LedgerProgram, "hasCallers" | "hasDigest" | "startsEarlier" | "stride" | "timerMs"> & {
     readonly storeMs: number;
   };
   /** The SQLite driver. It is set only in a world whose ledger is in SQLite. */
@@ -117,6 +120,8 @@ export class LedgerHost extends ReplicaHost {
   isUnaware = false;
   /** Whether the member's store may have entries that a recovery has dropped. */
   mayBeAhead = false;
+  /** Whether the member's next process has a release of metalraft without the newest cluster version. */
+  isEarlier = false;
   /** The program for the member's next start. */
   code: LedgerCode = { version: 1 };
   running = this.code;
@@ -226,6 +231,7 @@ export class LedgerHost extends ReplicaHost {
           if (!isAlive()) return;
           if (this.isEmptied) world.violate("lost data", `member ${id} has lost its data, and takes part again`);
           oracle.applied(this, command, see(command.index, state), this.replica?.version ?? 0);
+          this.#checkPin(command, state);
         },
       },
     };
@@ -238,6 +244,15 @@ export class LedgerHost extends ReplicaHost {
     for (const name of [...this.volume.names.keys()]) this.volume.changeName({ remove: name });
     this.volume.settle();
     this.#emptyStore();
+  }
+
+  #checkPin(command: AppliedCommand, state: unknown): void {
+    const { id, oracle, replica, world } = this;
+    const { record, runtime } = replica?.operations.parts ?? {};
+    const isInCluster = this.state === "member" && replica?.node.roles() !== 0;
+    const { restoredIndex } = record?.facts ?? {};
+    const member = { id, oracle, offers: runtime?.maxClusterVersion, isInCluster, restoredIndex };
+    world.pins.applied(member, command, world.driver && state);
   }
 
   #emptyStore(): void {
@@ -320,6 +335,7 @@ export class LedgerHost extends ReplicaHost {
       ...(world.driver && directory && { directory }),
       ...(handlers && { watchdog: handlers, stallTimeout: STALL_MS, skipValues: handlers.skipValues }),
       ...(listed === undefined && { join: { address, contact }, replaces }),
+      runtime: Object.assign(incarnation, { maxClusterVersion: this.isEarlier ? ClusterVersion.BUNDLES : undefined }),
       restore: backup && (() => backup),
       writeBackup,
       // A call that keeps its place for ever shows only with a low limit.

@@ -21,6 +21,7 @@ import { InvariantChecker } from "./invariant-checker.js";
 import { digestOf, type LedgerCode } from "./machine.js";
 import { LedgerOperator } from "./operator.js";
 import { type Limit, Oracle } from "./oracle.js";
+import { PinChecker } from "./pins.js";
 import type { LedgerSettings } from "./settings.js";
 import { findSqliteDriver } from "./sqlite-ledger.js";
 import { Standings } from "./standings.js";
@@ -42,6 +43,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   override readonly operator: LedgerOperator = new LedgerOperator(this, this.callers);
   readonly goals = new Set<Goal>();
   readonly invariants: InvariantChecker = new InvariantChecker(this);
+  readonly pins = new PinChecker(this);
   readonly defects = new Set<Defect>();
   readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
@@ -66,16 +68,17 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       (process) => this.#programOf(process),
       script,
     );
-    const { bundles, hasCarelessCaller = false, isApplication, isDurable } = settings.replicas;
+    const { bundles, hasCarelessCaller = false, isApplication, isDurable, startsEarlier = false } = settings.replicas;
     this.canWait = isDurable && this.driver === undefined;
     this.code = { version: 1, style: bundles === "founded" ? 1 : undefined };
     this.activeCode = this.code;
     const timerMs = isApplication === true ? this.random.pick([1, 300, 3000]) : undefined;
     const [hasDigest, storeMs] = [this.random.oneIn(2), this.random.pick([0, 1, 8])];
     const stride = this.driver === undefined ? 1 : this.random.pick([1, 2]);
-    this.traits = { hasCallers: hasCarelessCaller, hasDigest, storeMs, stride, timerMs };
+    this.traits = { hasCallers: hasCarelessCaller, hasDigest, startsEarlier, storeMs, stride, timerMs };
     const listed = this.hosts.map(memberOf);
-    for (const host of this.hosts) Object.assign(host, { code: this.code, hasJoined: true, listed });
+    for (const host of this.hosts)
+      Object.assign(host, { code: this.code, hasJoined: true, isEarlier: startsEarlier, listed });
   }
 
   override get members(): readonly LedgerHost[] {
@@ -110,6 +113,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     for (let client = 0; client < clients; client++) this.spawn(this.callers.run(this.fork(), isServing));
     if (replicas.isApplication === true && this.random.oneIn(2))
       this.spawn(new RemoteClient(this, this.fork()).run(isServing));
+    if (replicas.startsEarlier === true) this.spawn(this.operator.upgradeLibrary(isServing));
     if (replicas.hasCarelessCaller === true) this.spawn(new CarelessCaller(this, this.fork()).run(isServing));
   }
 

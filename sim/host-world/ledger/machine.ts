@@ -82,6 +82,8 @@ export interface LedgerProgram extends LedgerCode {
   readonly stride: number;
   /** Whether the machine declares `caller`, and has {@link REFUSE}. */
   readonly hasCallers: boolean;
+  /** Whether the cluster has begun with an earlier release of metalraft, so that a migration may have no pin. */
+  readonly startsEarlier: boolean;
   readonly drifts: readonly Drift[];
   /** Whether the command at an index has another result than with other releases. */
   isEdited(index: number): boolean;

@@ -13,6 +13,7 @@ import { deployBundles } from "./tasks/bundle-deployments.js";
 import { deployAny, tryWrongPrevious } from "./tasks/deployments.js";
 import { Disasters } from "./tasks/disasters.js";
 import { removeLastingCause } from "./tasks/lasting-causes.js";
+import { upgradeLibrary } from "./tasks/library-upgrades.js";
 import { CHANGES, Members } from "./tasks/members.js";
 import { migrate } from "./tasks/migrations.js";
 import { damageSnapshot, emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
@@ -24,6 +25,9 @@ import { Task } from "./tasks/task.js";
 /** What tasks work on. Two with a common subject never overlap. Each task that is disturbed on purpose has "aims". */
 const SUBJECTS = ["program", "state", "handlers", "clock", "members", "addresses", "aims"] as const;
 type Subject = (typeof SUBJECTS)[number];
+
+/** The longest time between two attempts to begin an upgrade of metalraft. */
+const UPGRADE_MS = 4000;
 
 export class LedgerOperator extends ReplicaOperator {
   readonly fatalCommands = new FatalCommands();
@@ -108,6 +112,15 @@ export class LedgerOperator extends ReplicaOperator {
     if (settings.replicas.bundles !== undefined) this.#run("a deployment", ["program"], deployBundles);
     else if (random.oneIn(4)) this.#run("a wrong previous", ["program", "state"], tryWrongPrevious);
     else this.#run("a deployment", ["program"], deployAny);
+  }
+
+  /** Upgrades metalraft on the members that have an earlier release, as soon as no other task changes the program. */
+  async upgradeLibrary(isServing: () => boolean): Promise<void> {
+    const { world } = this;
+    while (isServing() && world.members.some(({ isEarlier }) => isEarlier)) {
+      await world.sleep(1 + world.random.below(UPGRADE_MS));
+      if (isServing()) this.#run("an upgrade of metalraft", ["program"], upgradeLibrary);
+    }
   }
 
   migrate(): void {

@@ -19,6 +19,8 @@ export interface ReplicaScenario {
   readonly hasCarelessCaller?: boolean;
   /** Whether clients also take backups, read live queries slowly, get HTTP errors, and fall silent at the end. */
   readonly hasVariedClients?: boolean;
+  /** Whether the first members run a release of metalraft without the newest cluster version, until an upgrade. */
+  readonly startsEarlier?: boolean;
   /** Set if the deployments are bundles: from the cluster's founding on, or from the first deployment. */
   readonly bundles?: "founded" | "adopted" | undefined;
 }
@@ -102,9 +104,10 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
       isAimed: task !== undefined,
       isApplication: !random.oneIn(4),
       keyBytes: random.pick([2000, 1 << 20, 1 << 20]),
-      hasCarelessCaller: random.oneIn(6),
+      hasCarelessCaller: random.oneIn(6) || isSqlite,
       // Backups take snapshots, so the other runs have the long replays.
       hasVariedClients: random.oneIn(2),
+      startsEarlier: random.oneIn(isSqlite ? 2 : 6),
       ...(bundles && { bundles }),
     },
   };

@@ -3,19 +3,26 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { defineDurableMachine } from "../../../host/machine/durable.js";
-import type { Machine } from "../../../host/machine/machine.js";
+import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { type SqliteDatabase, sqliteStore } from "../../../host/machine/sqlite/store.js";
 import { ExpectedSchemas } from "../../../host/replica/upgrades/expected-schemas.js";
 import { baseOf, emptyLedger, handlersOf, type Ledger, type LedgerProgram, withoutSources } from "./machine.js";
 
 interface Database extends SqliteDatabase {
-  prepare(sql: string): { get(): unknown; run(...parameters: unknown[]): unknown };
+  prepare(sql: string): { get(...parameters: unknown[]): unknown; run(...parameters: unknown[]): unknown };
 }
 export type SqliteDriver = new (file: string) => Database;
 type Handler = (ledger: Ledger, ...rest: never[]) => unknown;
 
-const TABLES = `CREATE TABLE items (item INTEGER NOT NULL); CREATE TABLE ledger (shape INTEGER, rest TEXT);
-  INSERT INTO ledger VALUES (1, '${JSON.stringify(emptyLedger(1))}')`;
+const TABLES = `CREATE TABLE items (item INTEGER NOT NULL); CREATE TABLE ledger (shape INTEGER, rest TEXT, token);
+  INSERT INTO ledger (shape, rest) VALUES (1, '${JSON.stringify(emptyLedger(1))}');
+  CREATE TABLE stamps (entry INTEGER PRIMARY KEY, token DEFAULT (hex(randomblob(8))), made DEFAULT (unixepoch('subsec')));
+  CREATE INDEX by_day ON stamps (date(made, 'unixepoch'))`;
+/** Each command begins with one of these. Before the switch, SQL's clock and randomness would make members differ. */
+const STAMP = "REPLACE INTO stamps (entry) VALUES (?)";
+const BLANK_STAMP = "REPLACE INTO stamps VALUES (?, NULL, NULL)";
+/** A part of each migration, which the members' own comparison checks. */
+const DRAW = "UPDATE ledger SET token = random() || strftime('%f', 'now');";
 /** Two scripts that cannot share a transaction: the first needs foreign keys on, and the second needs them off. */
 const CASCADE = "INSERT INTO parents VALUES (1); INSERT INTO children VALUES (1); DELETE FROM parents";
 const REBUILD = "CREATE TABLE scratch (id); DROP TABLE scratch";
@@ -49,17 +56,31 @@ export function readLedger(db: unknown): Ledger {
   return JSON.parse(((db as Database).prepare(READ).get() as { text: string }).text);
 }
 
+/** The row that the command at an index has written first; undefined if that was undone. */
+export function readStamp(db: unknown, index: number): { token: string | null; made: number | null } | undefined {
+  return (db as Database).prepare("SELECT token, made FROM stamps WHERE entry = ?").get(index) as never;
+}
+
+/** The next id of a command; undefined before the switch. */
+export function uuidOf({ uuid }: CommandContext): string | undefined {
+  try {
+    return uuid();
+  } catch {
+    return undefined;
+  }
+}
+
 export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Machine {
   const { commands, due, queries } = handlersOf(program);
   const [tables, ...extras] = program.stride === 1 ? [TABLES, ""] : [`${TABLES}; ${FAMILY}`, CASCADE, REBUILD];
+  const draw = program.startsEarlier ? "" : DRAW;
   const step = (_: unknown, at: number) =>
-    `ALTER TABLE items ADD v${at + 2}; UPDATE ledger SET shape = shape + 1; ${extras[at % extras.length]}`;
+    `ALTER TABLE items ADD v${at + 2}; UPDATE ledger SET shape = shape + 1; ${draw} ${extras[at % extras.length]}`;
   const machine = defineDurableMachine({
     ...baseOf(program, (earlier) => sqliteLedger(earlier, Driver)),
     ...sqliteStore((file) => new Driver(file)),
-    atomic: true,
     strict: true,
-    migrations: [tables, ...Array.from({ length: program.version - 1 }, step)],
+    migrations: [`${tables}; ${draw}`, ...Array.from({ length: program.version - 1 }, step)],
     commands: withoutSources(onDatabase(commands, true)),
     queries: onDatabase(queries, false),
     due: onDatabase(due, false) as Record<string, () => undefined>,
@@ -90,6 +111,8 @@ function onDatabase(handlers: object, isCommand: boolean): Record<string, (db: D
   const wrap =
     (handler: Handler) =>
     (db: Database, ...rest: never[]) => {
+      const context = rest[1] as unknown as CommandContext;
+      if (isCommand) db.prepare(uuidOf(context) === undefined ? BLANK_STAMP : STAMP).run(context.index);
       const ledger = readLedger(db);
       const { length } = ledger.items;
       const result = handler(ledger, ...rest);

@@ -36,7 +36,10 @@ async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes:
 /** Runs a seed that a campaign has found with plain clients. Varied clients would lead it to another situation. */
 function runNamedSeed(seed: number) {
   const { replicas, ...settings } = SWARMS.replicas(seed);
-  return runHostWorld({ ...settings, replicas: replicas && { ...replicas, hasVariedClients: false } });
+  return runHostWorld({
+    ...settings,
+    replicas: replicas && { ...replicas, hasVariedClients: false, startsEarlier: false },
+  });
 }
 
 it("the oracle lets a resync drop only the commands from the first disputed one on", () => {
@@ -66,6 +69,7 @@ describe("a world of replicas", () => {
     ["migration:10,kill", {}, ["activations cancelled", "migrations corrected", "migrations rolled back"]],
     ["migration:10,kill", { bundles: "founded" }, ["migrations that pass on some members, or at a later attempt"]],
     ["disaster", {}, ["replicas recovered with a loss", "backups restored twice", "former replicas refused"]],
+    ["kill,drop,partition", { startsEarlier: true }, ["upgrades of metalraft rolled back", "cluster versions raised"]],
     ["move", {}, ["replicas moved", "clusters of replicas moved"]],
     ["mix-up", {}, ["mix-ups refused"]],
     ["split:10,kill,power,snapshot,drop", {}, ["split members stopped", "notice: resynced", "resyncs overruled"]],
@@ -88,6 +92,12 @@ describe("a world of replicas", () => {
     skip(...WITHOUT_SQLITE);
     const probes = ["runs of SQLite", "activations cancelled", "migrations on a copy", "notice: store-replaced"];
     await reach("migration:3,split:3,kill", { isDurable: true, isSqlite: true }, probes);
+  });
+
+  it("undoes a failed command in SQLite only from the switch on", async ({ skip }) => {
+    skip(...WITHOUT_SQLITE);
+    const scenario = { isDurable: true, isSqlite: true, hasCarelessCaller: true, startsEarlier: true };
+    await reach("kill,snapshot", scenario, ["failed commands kept", "failed commands undone"]);
   });
 
   it.each([1, 2, 3])("aborts no item of the outbox when leaders hand over (seed %i)", async (seed) => {

@@ -133,6 +133,7 @@ export class Disasters {
     prepare();
     // A founder may have to replay its log, so it gets the code that wrote it.
     for (const { drifts } of founders) drifts.length = 0;
+    for (const host of founders) host.isEarlier = false;
     start(founders, "member");
     await world.sleep(random.below(VISIT_MS));
     start(former, "former");

@@ -1,0 +1,33 @@
+/** The operator upgrades metalraft itself, from a release that lacks the newest cluster version. */
+
+import { NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
+import type { LedgerHost } from "../host.js";
+import type { Task } from "./task.js";
+
+/** The ms for which the cluster runs with both releases. */
+const MIXED_MS = 1500;
+
+/** Upgrades the members one by one. At times the first goes back, and must then hold the cluster version down. */
+export async function upgradeLibrary(task: Task): Promise<void> {
+  const { random, world } = task;
+  const install = async (host: LedgerHost, isEarlier: boolean) => {
+    host.isEarlier = isEarlier;
+    await task.roll(host.code, [host]);
+    await world.sleep(random.below(MIXED_MS));
+  };
+  const [first, ...others] = task.joined.filter(({ isEarlier }) => isEarlier);
+  if (first === undefined) return;
+  task.report("deploy", "the members get a later release of metalraft");
+  await install(first, false);
+  // Only a member that still has the earlier release makes that safe.
+  if (others.some(({ state }) => state === "member") && !world.operator.hasOverlap && random.oneIn(2)) {
+    await install(first, true);
+    world.probe("upgrades of metalraft rolled back");
+    others.push(first);
+  }
+  for (const host of others) await install(host, false);
+  const hasSwitched = ({ up }: LedgerHost) =>
+    up?.operations["context"].interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION;
+  await task.until("the cluster version to rise", () => world.members.every(hasSwitched));
+  world.probe("cluster versions raised");
+}
