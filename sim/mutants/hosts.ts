@@ -10,6 +10,7 @@ import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { OUTBOX_MUTANTS } from "./hosts/outbox.js";
 import { OVERLAP_MUTANTS } from "./hosts/overlaps.js";
+import { PIN_MUTANTS } from "./hosts/pins.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { RESYNC_SOURCE_MUTANTS } from "./hosts/resync-source.js";
@@ -35,6 +36,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...MEMBER_MUTANTS,
   ...WASM_MACHINE_MUTANTS,
   ...SQLITE_MUTANTS,
+  ...PIN_MUTANTS,
   ...REPLICA_MUTANTS,
   ...CALL_MUTANTS,
   ...COPY_MUTANTS,

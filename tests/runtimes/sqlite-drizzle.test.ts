@@ -26,7 +26,7 @@ it("three processes gain a column one by one, after three mistakes have been sto
   cpSync(join(directory, "migrations"), join(directory, "v1/migrations"), { recursive: true });
   addReserve();
   cluster.edit("machine.ts", /^/, 'import { auction as previous } from "./v1/machine.js";\n');
-  cluster.edit("machine.ts", "atomic: true,", "previous,\natomic: true,");
+  cluster.edit("machine.ts", "strict: true,", "previous,\nstrict: true,");
   cluster.compile();
 
   // In a process of its own, which imports the machine anew.

@@ -156,6 +156,16 @@ describe("bundles, as their releases built them", () => {
     expect(await commands["note"]?.("new")).toBe(length + 1);
   });
 
+  it.for(["logins", "logins without its database", "logins.backup"])(
+    "1.4.0: %s keeps the rows of commands that threw, and undoes the next one",
+    async (part, { skip }) => {
+      skip(...WITHOUT_DRIVER);
+      const { commands, length } = await open("1.4.0", "logins", part);
+      await expect(commands["logIn"]?.("wrong again")).rejects.toThrow("wrong password");
+      expect(await commands["logIn"]?.("new")).toBe(length + 1);
+    },
+  );
+
   it.each(["desk", "desk.backup"])("0.7.0: %s runs that command again with a corrected bundle", async (part) => {
     const { commands, length, replicas } = await open("0.7.0", "desk-b", part);
     await expectResult(replicas, "code", "b");

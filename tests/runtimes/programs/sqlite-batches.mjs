@@ -148,8 +148,6 @@ async function play({ atomic, commands, schema }, lengths) {
     name: "random",
     ...sqliteStore(connect),
     atomic,
-    // The schema may have run out of ids, and no disk fails here.
-    isFatal: () => false,
     initial: (db) => db.exec(schema),
     commands: {
       run(db, input, { index }) {

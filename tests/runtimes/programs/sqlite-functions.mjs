@@ -187,6 +187,7 @@ async function checkNotices() {
 
 await checkReplay();
 const member = await start(machineOf(LIST));
+assert.equal((await member.all("SELECT DISTINCT id FROM tasks")).length, 2);
 for (const check of [checkClock, checkResults, checkStoredCalls]) await check(member);
 await member.replica.stop();
 await checkNotices();

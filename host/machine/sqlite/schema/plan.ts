@@ -1,5 +1,5 @@
 /**
- * A list of migrations does not say which scripts have shared a release of metalraft 1.0.0, which ran those as one. So
+ * A list of migrations does not say which scripts a cluster has run as one, as activations of entry format 1 do. So
  * each script counts as a release of its own, until a failure shows that it was not. The plan then joins scripts for
  * another run. It depends only on the list and the rows, so all members arrive at the same plan.
  */

@@ -209,7 +209,7 @@ describe("a migration that fails on the data", () => {
     const cluster = new Cluster(2);
     const run = async (_: Store, work: () => unknown) => work();
     const store = {
-      [ISOLATION]: { announce() {}, batch: run, read: run, isFirstState: () => false, release: () => "" },
+      [ISOLATION]: { announce() {}, pin() {}, batch: run, read: run, isFirstState: () => false, release: () => "" },
       async *snapshot(_: Store, resume: () => void) {
         resume();
         for (let piece = 0; piece < 10 * seconds; piece++) {

@@ -6,15 +6,18 @@ import {
   type CommandContext,
   defineDurableMachine,
   defineMachine,
+  type Machine,
   type Replica,
   sqliteStore,
   startReplica,
 } from "../../../../host/index.js";
 import { Pin } from "../../../../host/machine/pin.js";
+import type { BackupContents, ReplicaParts } from "../../../../host/replica/parts.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
+import { takeBackup } from "../../../../sim/host-world/ledger/tasks/disasters.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
-import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
@@ -91,14 +94,43 @@ describe("the cluster version", () => {
     await expect(cluster.start(tickets, 4, { contact: 1, ...earlier(cluster) })).rejects.toThrow("a later release");
   });
 
-  it("needs only a majority in a new cluster", async () => {
+  it.each(["new", "restored"])("needs only a majority in a %s cluster", async (kind) => {
     const cluster = new VirtualCluster(3);
-    const one = await cluster.start(tickets, 1);
-    for (const id of [2, 3]) await cluster.start(tickets, id);
+    const parts: Partial<ReplicaParts> = {};
+    if (kind === "restored") {
+      const [up] = await cluster.startAll(tickets, () => earlier(cluster));
+      const backup = await cluster.settle(takeBackup({ up } as never) as Promise<BackupContents>);
+      await cluster.stopAll();
+      cluster.disks.clear();
+      Object.assign(parts, { restore: () => backup });
+    }
+    const one = await cluster.start(tickets, 1, parts);
+    for (const id of [2, 3]) await cluster.start(tickets, id, parts);
     await cluster.until(() => (one as unknown as RunningReplica).operations["context"].transport.isOpen);
     await cluster.stop(3);
     expect(await cluster.settle(one.commands.issue())).toMatch(UUID);
   });
+});
+
+it("a migration has the leader's time, however old the last entry is", async ({ skip }) => {
+  skip(...WITHOUT_SQLITE);
+  const define = (migrations: string[], previous?: Machine) =>
+    defineDurableMachine({
+      name: "days",
+      ...sqliteStore(openDatabase),
+      ...(previous && { previous }),
+      migrations,
+      commands: {},
+      queries: { days: (db: Database) => db.prepare("SELECT max(at) - min(at) AS n FROM times").get()?.["n"] },
+    }) as Machine;
+  const list = ["CREATE TABLE times AS SELECT julianday() AS at", "INSERT INTO times VALUES (julianday())"];
+  const first = define(list.slice(0, 1));
+  const cluster = new VirtualCluster(1);
+  await cluster.start(first, 1);
+  await cluster.stop(1);
+  cluster.setTimeOfDay(Date.now() + 7 * 864e5);
+  const replica = await cluster.start(define(list, first), 1);
+  expect(await cluster.settle(replica.queries["days"]?.() as Promise<number>)).toBeCloseTo(7);
 });
 
 describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
@@ -115,7 +147,18 @@ describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
         },
       },
       queries: { count: (db) => db.prepare("SELECT count(*) AS n FROM failures").get()?.["n"] },
+      tags: { fail: () => ["other"], count: () => ["failures"] },
     });
+
+  it("reruns live queries until the switch, because it keeps its changes", async () => {
+    const cluster = new VirtualCluster(1);
+    const replica = await cluster.start(logins(), 1, earlier(cluster));
+    const counts = replica.watch.count()[Symbol.asyncIterator]();
+    await cluster.settle(counts.next());
+    const next = counts.next();
+    await expect(cluster.settle(replica.commands.fail())).rejects.toThrow();
+    expect((await cluster.settle(next)).value).toBe(1);
+  });
 
   it.each([
     { options: {}, counts: [1, 1], notices: 3 },
