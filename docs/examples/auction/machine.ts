@@ -21,7 +21,6 @@ export const auction = defineDurableMachine({
   name: "auction",
   version: journal.entries.length,
   ...sqliteStore((file) => new Database(file)),
-  atomic: true,
   strict: true,
   initial: upgrade,
   migrate: upgrade,

@@ -24,7 +24,6 @@ export const freeSeats = (db: Database) =>
 export const machine = defineDurableMachine({
   name: "app", // Data directories and backups are tied to this name.
   ...sqliteStore((file) => new Sqlite(file)),
-  atomic: true, // A command that throws changes nothing.
   strict: true, // Refuse a release whose migration is missing.
   migrations,
   inputs: {
