@@ -37,7 +37,7 @@ const SWITCH: readonly Row[] = [
 const FUNCTIONS: readonly Row[] = [
   ["sql-has-no-pin", "SQL in a handler has its entry's clock and randomness.",
     VERSIONS, "isolation?.pin(pin)", "isolation?.release()"],
-  ["sql-has-real-randomness", "random() is equal on all members.",
+  ["sql-has-real-randomness", "SQL's random() is equal on all members.",
     OVERRIDES, 'this.#pin?.bytes("sql", length) ??', ""],
   ["query-keeps-the-pin", "A query has the real clock.",
     "host/machine/sqlite/transaction-scope.ts", "connection.pinned?.end();", ""],
@@ -71,10 +71,21 @@ const STORED_LOGS: readonly Row[] = [
     VERSIONS, "this.#migrate(stateVersion,", "this.#migrate(version,"],
 ];
 
+/** More rules for stored data, each with its test file and a part of the test's title. */
 // biome-ignore format: a table
-const ARCHIVES: readonly Row[] = [
+const STORED_DATA: readonly (readonly [...Row, tests: string, title: string])[] = [
   ["one-script-run-stepwise", "An activation that has run several scripts as one does so in a replay.",
-    INTERPRETER, "activation.isStepwise && changesState", "changesState"],
+    INTERPRETER, "activation.isStepwise && changesState", "changesState",
+    "tests/e2e/released/archived-replicas.test.ts", "its old result"],
+  ["scripts-never-joined", "Scripts that can only have run as one still fill a new database.",
+    "host/machine/sqlite/schema/stepwise.ts", "!(mayLeaveOrphans && plan.join(step, step + 1)) && !plan.joinBackwards()", "true",
+    "tests/host/machine/sqlite/migration-routes.long.test.ts", "only run as one script"],
+  ["first-activation-stays-lost", "A recovery makes up an activation of which the record has no copy.",
+    "host/recovery/replica-stand-ins.ts", "withoutVersion.size === 0", "true",
+    "tests/host/recovery/stopped-member.test.ts", "of which there is no copy"],
+  ["kind-only-from-the-record", "A directory whose record lacks the machine's kind shows it by its files.",
+    "host/replica/start/machine-kind.ts", 'saved ?? noted ?? (isDurable || files.includes("state.db"))', "noted ?? isDurable",
+    "tests/host/replica/start/machine-kind.test.ts", ""],
 ];
 
 const caughtBy = (rows: readonly Row[], file: string, more?: Partial<HostMutant>): HostMutant[] =>
@@ -94,5 +105,7 @@ export const PIN_MUTANTS: readonly HostMutant[] = [
   ...caughtBy(FUNCTIONS, PROGRAMS, { title: "clock and randomness", replicas: true }),
   ...caughtBy(FAILURES, PROGRAMS, { title: "as the manual says" }),
   ...caughtBy(STORED_LOGS, "tests/host/replica/state/stored-logs.test.ts"),
-  ...caughtBy(ARCHIVES, "tests/e2e/released/archived-replicas.test.ts", { title: "its old result" }),
+  ...STORED_DATA.flatMap(([name, rule, file, text, instead, tests, title]) =>
+    caughtBy([[name, rule, file, text, instead]], tests, title === "" ? {} : { title }),
+  ),
 ];
