@@ -119,8 +119,9 @@ export function replyAfter(failures: readonly Failure[], advice: string): Refuse
 function describe(error: unknown): string {
   const code = codeOf(error instanceof UnsentError ? error.cause : error) ?? "";
   if (code === "EPROTO")
-    return "it refuses TLS, as nodes without certificates do: leave out https://, --certs and --ca";
-  if (STRANGE_AUTHORITY.test(code)) return "its certificate is of an authority that --certs or --ca does not name";
+    return "it refuses TLS, as nodes without certificates do: leave out https://, the secret, --certs and --ca";
+  if (STRANGE_AUTHORITY.test(code))
+    return "it has another secret, or its certificate is of an authority that --certs or --ca does not name";
   return reasonOf(error);
 }
 
