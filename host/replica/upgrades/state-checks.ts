@@ -79,7 +79,7 @@ export class StateChecks {
 
 export function describeMissingDigest({ name, version }: Machine): string {
   return (
-    `version ${version} of machine "${name}" has no digest, so members whose stores differ would go unnoticed: give it ` +
+    `version ${version} of machine "${name}" has no digest, so the members' stores cannot be compared: give it ` +
     'a function digest, which needs no new version, or start the members with compare: "never"'
   );
 }
