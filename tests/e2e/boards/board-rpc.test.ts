@@ -7,6 +7,7 @@ import { MemberRole, StatusCode } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { encodeCommand, encodeLimited } from "../../../host/kv/command.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
+import { Hellos } from "../../../host/transport/udp/hello.js";
 import {
   decodeResponse,
   encodeRequest,
@@ -37,7 +38,7 @@ class Lone {
     socket.on("message", (datagram) => {
       const message = decodeDatagram(datagram, 2000);
       const response = typeof message === "string" ? undefined : decodeResponse(message);
-      if (response !== undefined) this.answers.push(response);
+      if (response !== undefined && response.kind !== RpcKind.HELLO) this.answers.push(response);
     });
   }
 
@@ -67,7 +68,9 @@ class Lone {
     this.socket.send(encodeDatagram(message), this.port, HOST);
   }
 
-  ask(fields: Partial<RpcRequest>): void {
+  ask(fields: Partial<RpcRequest>, { hasHello = true } = {}): void {
+    const store = { id: fields.from ?? REQUESTER, cluster: CLUSTER, machine: undefined, identity: undefined };
+    if (hasHello) new Hellos({ ...store, send: (_, hello) => this.send(hello), onRefused: () => undefined }).greet(1);
     const usual = {
       kind: RpcKind.PROPOSE,
       cluster: CLUSTER,
@@ -103,6 +106,14 @@ function put(key: string, value: string, limit = 4096): Uint8Array {
 }
 
 describe.skipIf(!boardIsBuilt)("an ask", () => {
+  it("is ignored until the hello of its sender has arrived", async () => {
+    const lone = await Lone.start();
+    const term = await lone.term();
+    lone.ask({ term }, { hasHello: false });
+    expect(await lone.heard()).toEqual([]);
+    expect(await lone.asked({ term })).toMatchObject({ status: StatusCode.OK });
+  });
+
   it("is done once, and answered as the first time", async () => {
     const lone = await Lone.start();
     const term = await lone.term();
