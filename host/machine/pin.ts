@@ -29,6 +29,8 @@ interface Stream {
 const encoder = new TextEncoder();
 
 export class Pin {
+  /** Whether a bundle's handler runs with this pin. Its code that outlasts the run gets the real values again. */
+  isInUse = false;
   #streams: Partial<Record<RandomSource, Stream>> | undefined;
 
   /** @param part tells the handlers of one entry apart, such as the migrations of two versions */
@@ -62,6 +64,11 @@ export class Pin {
       stream.rest = stream.rest.subarray(piece.length);
     }
     return bytes;
+  }
+
+  /** Draws a number in [0, 1), with 48 random bits. */
+  fraction(source: RandomSource): number {
+    return this.bytes(source, 6).reduce((fraction, byte) => (fraction + byte) / 256, 0);
   }
 
   /** Draws a UUID of version 4. */

@@ -1,6 +1,7 @@
 /** All mutants of the hosts. */
 
 import { ACCESS_MUTANTS } from "./hosts/access.js";
+import { BUNDLE_MUTANTS } from "./hosts/bundles.js";
 import { CALL_MUTANTS } from "./hosts/calls.js";
 import { COPY_MUTANTS } from "./hosts/copies.js";
 import { GROUP_MUTANTS } from "./hosts/groups.js";
@@ -38,6 +39,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...SQLITE_MUTANTS,
   ...PIN_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...BUNDLE_MUTANTS,
   ...CALL_MUTANTS,
   ...COPY_MUTANTS,
   ...LINK_MUTANTS,

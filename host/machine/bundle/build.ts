@@ -15,6 +15,7 @@ import { type Bundle, BundleError, bundleOf, CODE, INCLUDED } from "./format.js"
 import type { Imports } from "./load.js";
 import { findPackage, mapSubpath, packageNameOf, readPackage } from "./packages.js";
 import { holds, parentsOf, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
+import { rewriteForPins } from "./rewrite.js";
 import { findWarnings, isOwnSource, type Warning } from "./warnings.js";
 
 /** The most bytes of included files, because a member holds a bundle in memory while it checks and stores it. */
@@ -86,11 +87,12 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
     });
   const files = new Map(result.outputFiles.map(({ contents, path }) => [pathIn(root, path), contents]));
   const code = new TextDecoder().decode(files.get(CODE));
-  files.set(CODE, Buffer.from(withImports(code, [...externals.imported].sort(), entry)));
+  files.set(CODE, Buffer.from(complete(code, [...externals.imported].sort(), entry)));
   const listed = listFiles(included);
   for (const file of listed) files.set(`${INCLUDED}/${pathIn(root, file)}`, readFileSync(file));
   for (const file of placeholdersFor(root, located, listed))
     files.set(`${INCLUDED}/${pathIn(root, file)}`, Buffer.from("This file keeps its directory in the bundle.\n"));
+  const external = [...new Set([...externals.required, ...externals.imported].map(packageNameOf))].sort();
   const warnings = [
     ...result.warnings.map((warning) => ({ subject: warning.id || "esbuild", message: describe(warning) })),
     ...options.include
@@ -99,18 +101,27 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
         subject: path,
         message: `${path} is empty, and a bundle keeps no empty directory: put a file in it`,
       })),
-    ...(await findWarnings(esbuild, { root, entry, code, modules: result.metafile.inputs, included: listed })),
+    ...(await findWarnings(esbuild, {
+      root,
+      entry,
+      code,
+      modules: result.metafile.inputs,
+      included: listed,
+      external,
+    })),
   ];
-  const external = new Set([...externals.required, ...externals.imported].map(packageNameOf));
-  return { bundle: bundleOf(files), external: [...external].sort(), warnings };
+  return { bundle: bundleOf(files), external, warnings };
 }
 
-/** Adds the list of imports after the bundle's function, where it moves no line of the source map. */
-function withImports(code: string, specifiers: readonly string[], entry: string): string {
+/** Rewrites the code for pins, and adds the properties of its function. They move no line of the source map. */
+function complete(built: string, specifiers: readonly string[], entry: string): string {
+  const rewritten = rewriteForPins(built);
+  const code = rewritten ?? built;
+  const flag = rewritten === undefined ? "" : "module.exports.acceptsPins = true;\n";
   const isModule = /\.m[jt]s$/.test(entry) || nearestPackage(entry)?.["type"] === "module";
   const imports: Imports = { specifiers, isModule };
   const end = code.lastIndexOf("//# sourceMappingURL");
-  return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${code.slice(end)}`;
+  return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${flag}${code.slice(end)}`;
 }
 
 /** Placeholder files for the modules' directories: "src/../migrations" needs "src", and a manifest lists only files. */

@@ -1,5 +1,6 @@
 /** Runs the code of a bundle. It may lie in a data directory, far from the application's packages, so it gets those from its caller. */
 
+import nodeCrypto from "node:crypto";
 import Module, { isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,16 +14,24 @@ import { DataError } from "../plain-data.js";
 import { sqliteStore } from "../sqlite/store.js";
 import { type Bundle, BundleError, CODE, INCLUDED, readBundle } from "./format.js";
 import { ApplicationPackages, type ImportKind } from "./packages.js";
+import { acceptingPins, createStandIn } from "./stand-ins.js";
 
-/**
- * The argument of the function in machine.cjs. Bundles are stored, so later releases must keep all of it.
- * After a rollback, 0.6.0 runs the bundles of later releases. It ignores `kind` and {@link Imports}, and lacks `resolve`.
- */
+/** The argument of the function in machine.cjs. Bundles are stored, so later releases must keep all of it. */
 interface Outside {
   /** Loads a module that is not in the bundle. */
   require(name: string, kind?: ImportKind): unknown;
   /** The `import.meta` of a module, by its path within the project. */
   meta(path: string): { url: string; filename: string; dirname: string; resolve(specifier: string): string };
+  /** Replaces `Date`, `Math` and `crypto` for one use; see rewrite.ts. */
+  standIn<Value>(value: Value): Value;
+}
+
+/** The function in machine.cjs. It returns the exports of the machine's module. */
+interface Code {
+  (outside: Outside): Promise<Record<string, unknown>>;
+  readonly imports?: Imports;
+  /** Set if the code calls {@link Outside.standIn}. */
+  readonly acceptsPins?: true;
 }
 
 /** The property `imports` of the function in machine.cjs: the outside modules to load before the code runs. */
@@ -73,8 +82,8 @@ export async function loadBundle(directory: string, options: LoadOptions): Promi
  */
 export async function runBundle({ digest, files }: Bundle, directory: string, options: LoadOptions): Promise<Machine> {
   const { application, isEarlier = false, name } = options;
-  const code = new TextDecoder().decode(files.get(CODE));
-  const entryPoints = LIBRARY.filter((each) => code.includes(`require("${each}")`));
+  const text = new TextDecoder().decode(files.get(CODE));
+  const entryPoints = LIBRARY.filter((each) => text.includes(`require("${each}")`));
   // Some packages that check the environment end the process instead of throwing.
   const explainExit = (status: number) => {
     if (status !== 0)
@@ -82,9 +91,10 @@ export async function runBundle({ digest, files }: Bundle, directory: string, op
   };
   if (isEarlier) process.once("exit", explainExit);
   try {
-    const machine = findMachine(await run(resolve(directory), application, entryPoints), name);
+    const code = compile(resolve(directory, CODE));
+    const machine = findMachine(await run(code, resolve(directory), application, entryPoints), name);
     if (machine === undefined) throw new Error("it exports no machine: export the result of defineMachine()");
-    return { ...machine, bundle: digest };
+    return { ...(code.acceptsPins ? acceptingPins(machine) : machine), bundle: digest };
   } catch (cause) {
     const hint = isEarlier ? `. ${KEEP_HINT}` : "";
     throw new BundleLoadError(`the code of bundle ${digest} does not load: ${describeError(cause)}${hint}`, { cause });
@@ -103,6 +113,7 @@ export function findMachine(module: Readonly<Record<string, unknown>>, name?: st
 
 /** Runs a bundle's code, and returns its exports. `entryPoints` are those of this package that it imports. */
 async function run(
+  code: Code,
   directory: string,
   application: string,
   entryPoints: readonly string[],
@@ -113,12 +124,15 @@ async function run(
     ["module", nodeModule],
     ["node:module", nodeModule],
   ]);
+  const standIn = createStandIn();
+  // A named import reads a copy of the module's exports.
+  if (code.acceptsPins) for (const name of ["crypto", "node:crypto"]) replaced.set(name, standIn(nodeCrypto));
   // Before Node 22, `require` cannot load this package.
   for (const name of entryPoints)
     replaced.set(name, { ...(await packages.import(name).catch(() => undefined)), ...DEFINITIONS });
-  const code = compile(join(directory, CODE));
   const imported = await preload(packages, code.imports);
   return code({
+    standIn,
     require(name, kind) {
       const getImported = kind === "import" ? imported.get(name) : undefined;
       return getImported?.() ?? replaced.get(name) ?? packages.require(name);
@@ -135,7 +149,7 @@ async function run(
   });
 }
 
-function compile(path: string): { (outside: Outside): Promise<Record<string, unknown>>; readonly imports?: Imports } {
+function compile(path: string): Code {
   // Stack traces then name the sources. Node reads only the maps of modules that are loaded afterwards.
   process.setSourceMapsEnabled?.(true);
   const require = createRequire(path);

@@ -37,6 +37,11 @@ export class SyntaxTree {
     return (variable && this.#values.get(variable)) ?? node;
   }
 
+  /** The nodes that contain a node, from its parent outwards. */
+  *ancestorsOf(node: AnyNode): Generator<AnyNode> {
+    for (let each = this.nodes.get(node); each !== undefined; each = this.nodes.get(each)) yield each;
+  }
+
   /**
    * The qualified name of an expression, such as "crypto.randomUUID", "new Date()" or "dayjs(...).add". It begins with
    * a global or a module's specifier, or with "?" for any other value.
@@ -53,7 +58,7 @@ export class SyntaxTree {
         return qualify(specifierOf(definition.parent.source), key);
       }
       case "MemberExpression":
-        return qualify(nameOf(node.object), node.computed ? literalOf(node.property) : keyOf(node.property));
+        return qualify(nameOf(node.object), keyOfMember(node));
       case "CallExpression":
       case "NewExpression": {
         const [first] = node.arguments;
@@ -91,6 +96,11 @@ export class SyntaxTree {
 const literalOf = (node: object) => ("value" in node ? String(node.value) : "?");
 const keyOf = (node: object) => ("name" in node ? String(node.name) : literalOf(node));
 const specifierOf = (node: object) => literalOf(node).replace(/^node:/, "");
+
+/** The name of the property that an expression reads; "?" if it is computed. */
+export function keyOfMember({ computed, property }: Extract<AnyNode, { type: "MemberExpression" }>): string {
+  return computed ? literalOf(property) : keyOf(property);
+}
 
 function qualify(owner: string, key: string): string {
   if (GLOBAL_OBJECTS.includes(owner)) return key;

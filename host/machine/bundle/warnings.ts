@@ -12,7 +12,7 @@ import { shortList } from "../../base/short-list.js";
 import { shellWord } from "../../base/text.js";
 import { packageNameOf } from "./packages.js";
 import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
-import { type Read, readsInCode, readsInSql } from "./reads.js";
+import { type Read, readsInCode } from "./reads.js";
 
 /** Matches a `require` of a computed name, which esbuild renames. One with a literal is for an optional package. */
 const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
@@ -37,6 +37,8 @@ export interface BuiltCode {
   readonly modules: Esbuild.Metafile["inputs"];
   /** The absolute paths of the included files. */
   readonly included: readonly string[];
+  /** The packages that stay outside the bundle. */
+  readonly external: readonly string[];
 }
 
 export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): Promise<Warning[]> {
@@ -49,17 +51,19 @@ export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): P
   const codeOf = (path: string) => codes.get(path) ?? "";
   for (const { line, path } of linesOf(built.code, modules)) codes.set(path, `${codeOf(path)}${line}\n`);
   const own = Object.keys(modules).filter((path) => isOwnSource(root, path));
+  const packages = [...dependenciesOf(modules, own)].map(([name, paths]) => ({
+    name,
+    code: [...paths].map(codeOf).join("\n"),
+  }));
+  // Older releases of uuid draw from a pool of random bytes.
+  const hasOldUuid = packages.some(({ code, name }) => name === "uuid" && !code.includes("randomUUID"));
+  const unpinned = hasOldUuid ? [...built.external, "uuid"] : built.external;
   const warnings = [
     ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, codeOf(path), isComputed)]),
-    ...(await checkReads(esbuild, built, own).catch((error) => [
+    ...(await checkReads(esbuild, built, own, unpinned).catch((error) => [
       { subject: "parser", message: `could not scan the code for clocks and random numbers: ${reasonOf(error)}` },
     ])),
-    ...included
-      .filter((file) => /\.sql$/i.test(file))
-      .flatMap((file) => describeReads(pathIn(root, file), readsInSql(readFileSync(file, "utf8")))),
-    ...[...dependenciesOf(modules, own)].flatMap(([name, paths]) =>
-      checkPackage(name, [...paths].map(codeOf).join("\n"), isComputed),
-    ),
+    ...packages.flatMap(({ code, name }) => checkPackage(name, code, isComputed)),
     ...(await checkScripts(esbuild, root, scripts)),
   ];
   return [...new Map(warnings.map((warning) => [warning.message, warning])).values()];
@@ -80,7 +84,12 @@ function linesOf(code: string, modules: BuiltCode["modules"]): { line: string; p
 }
 
 /** Warns of risky reads in the application's own modules. It builds them again, to drop types and unused code. */
-async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readonly string[]): Promise<Warning[]> {
+async function checkReads(
+  esbuild: typeof Esbuild,
+  built: BuiltCode,
+  own: readonly string[],
+  unpinned: readonly string[],
+): Promise<Warning[]> {
   const { entry, modules, root } = built;
   const keepImport = ({ importer, kind, path }: Esbuild.OnResolveArgs) => {
     const target = modules[pathIn(root, importer)]?.imports.find((each) => (each.original ?? each.path) === path);
@@ -101,7 +110,7 @@ async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readon
   });
   const output = (suffix: string) => outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? "";
   const paths = linesOf(output(".js"), modules).map(({ path }) => path);
-  const reads = readsInCode(output(".js"), output(".js.map"), paths);
+  const reads = readsInCode(output(".js"), output(".js.map"), paths, unpinned);
   const readsOf = (path: string) => reads.filter((read) => read.path === path);
   return own.flatMap((path) => describeReads(path, readsOf(path)));
 }

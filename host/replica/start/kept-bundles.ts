@@ -71,7 +71,7 @@ export function keptBundlesIn(data: string | undefined, options: LoadOptions): K
 }
 
 /** Says how a bundle differs from the program in name, version or handlers, on which the program's types rest. */
-function findDifference(program: Machine, bundled: Machine): string | undefined {
+export function findDifference(program: Machine, bundled: Machine): string | undefined {
   if (program.name !== bundled.name) return `it has machine "${bundled.name}", and not "${program.name}"`;
   if (program.version !== bundled.version) return `it has version ${bundled.version}, and not ${program.version}`;
   for (const kind of ["commands", "queries"] as const) {

@@ -362,9 +362,24 @@ export class Versions {
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */
-  runPinned<Result>(pin: Pin | undefined, call: () => Result): Result {
-    if (pin !== undefined) this.#store.durability?.isolation?.pin(pin);
-    return call();
+  runPinned<Result>(pin: Pin | undefined, call: () => Result, { withPin } = this.#machine): Result {
+    if (pin === undefined) return call();
+    const { durability } = this.#store;
+    durability?.isolation?.pin(pin);
+    if (withPin === undefined) return call();
+    // A store with isolation ends the pin's use itself.
+    if (durability === undefined || durability.isolation !== undefined) return withPin(pin, call);
+    const end = () => {
+      pin.isInUse = false;
+    };
+    let result: Result | undefined;
+    try {
+      result = withPin(pin, call);
+      return result;
+    } finally {
+      if (isPromise(result)) result.then(end, end);
+      else end();
+    }
   }
 
   hasCommand(name: string): boolean {
@@ -420,7 +435,7 @@ export class Versions {
         origin,
         activation: isNew && bundle !== undefined ? origin.index : undefined,
       });
-    const initial = (state: unknown) => this.runPinned(this.pinOf(origin, "initial"), () => to.initial?.(state));
+    const initial = (state: unknown) => this.runPinned(this.pinOf(origin, "initial"), () => to.initial?.(state), to);
     return this.#change((state) => this.run({ kind: "initial", version }, () => initial(state)) ?? state);
   }
 
@@ -537,7 +552,7 @@ export class Versions {
     try {
       const handler = { kind: "migrate", version: next.version, activation: run.activation } as const;
       const pin = this.pinOf(run.origin, `version ${next.version}`);
-      migrated = this.run(handler, () => this.runPinned(pin, () => next.migrate?.(state, from))) ?? state;
+      migrated = this.run(handler, () => this.runPinned(pin, () => next.migrate?.(state, from), next)) ?? state;
     } catch (error) {
       fail(error);
     }

@@ -51,3 +51,23 @@ test.each(CASES)(
     await expect(restart(3, present, b.machine)).rejects.toThrow('set the "bundle" option');
   },
 );
+
+test.each(RELEASES)(
+  "$name runs a bundle of this release with the real clock, and the upgrade pins it",
+  async ({ load }) => {
+    const project = new Project().write({
+      "src/machine.ts": listSource("1").replace(
+        "commands: {",
+        "commands: { lag: (_, __, { now }) => (Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3), Date.now() - Math.floor(now)),",
+      ),
+    });
+    const { bundle, machine } = await project.build("out");
+    const earlier: typeof present = await load("");
+    const options = { bundle, data: project.path("data") };
+    const before = await earlier.startReplica(machine, options);
+    expect(await before.commands["lag"]?.().finally(() => before.stop())).toBeGreaterThan(0);
+    const after = await present.startReplica(machine, options);
+    onTestFinished(() => after.stop());
+    await eventually("the pin", async () => ((await after.commands["lag"]?.()) === 0 ? true : undefined));
+  },
+);

@@ -64,11 +64,13 @@ export class PinnedSql {
   /** Begins a handler, inside its transaction. */
   begin(pin: Pin): void {
     this.install();
+    this.end();
     this.overrides.pin = pin;
     if (this.#state === "provisional") this.#renewTriggers();
   }
 
   end(): void {
+    if (this.overrides.pin !== undefined) this.overrides.pin.isInUse = false;
     this.overrides.pin = undefined;
   }
 

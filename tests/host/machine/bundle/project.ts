@@ -5,6 +5,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "vitest";
 import type { Machine } from "../../../../host/index.js";
+import { buildBundle } from "../../../../host/machine/bundle/build.js";
+import { exportBundle } from "../../../../host/machine/bundle/format.js";
 import { loadBundle } from "../../../../host/machine/bundle/load.js";
 import { makeProject } from "../../../support/processes/example.js";
 import { type Ran, runProcess } from "../../../support/processes/harness.js";
@@ -49,7 +51,18 @@ export class Project {
   async build(out: string, ...flags: string[]): Promise<{ machine: Machine; bundle: string; digest: string }> {
     const { code, stderr, stdout } = await this.run("bundle", "src/machine.ts", "--out", out, "--json", ...flags);
     expect(code, stderr).toBe(0);
+    return { ...(await this.#load(out)), digest: JSON.parse(stdout).digest };
+  }
+
+  /** Like {@link build}, in this process and without the command's check. */
+  async buildQuickly(out = "out"): Promise<{ machine: Machine; bundle: string }> {
+    const { bundle } = await buildBundle({ entry: this.path("src/machine.ts"), include: [], external: [] });
+    exportBundle(this.path(out), bundle);
+    return this.#load(out);
+  }
+
+  async #load(out: string): Promise<{ machine: Machine; bundle: string }> {
     const { bundle: _, ...machine } = await loadBundle(this.path(out), { application: this.directory });
-    return { machine, bundle: this.path(out), digest: JSON.parse(stdout).digest };
+    return { machine, bundle: this.path(out) };
   }
 }
