@@ -185,8 +185,13 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
    */
   readonly machineFile?: string | URL;
   /**
+   * The directory of the machine's bundle, as for `startReplica`. Its code runs in place of the machine's, so commands
+   * may use `Date.now()`, `Math.random()` and the like. Build it before each test.
+   */
+  readonly bundle?: string | URL | undefined;
+  /**
    * Nondeterministic reads that affect no state or result, and should cause no warning. Name them as the warning does:
-   * "Date.now() in startTime".
+   * "Date.now() in startTime", or "cache in the module".
    */
   readonly harmlessReads?: readonly string[];
   /**

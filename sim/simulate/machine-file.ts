@@ -6,7 +6,7 @@ import { pathToFileURL } from "node:url";
 import { describeError } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
-import { resolveBundleStep } from "./bundle-step.js";
+import { resolveBundles } from "./bundles.js";
 import { readExamples } from "./examples.js";
 import { importModule } from "./import-module.js";
 import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
@@ -42,9 +42,9 @@ export async function loadSimulation(
       TEST_FIELDS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );
     const given = { ...options, ...overrides } as SimulateOptions;
-    const simulation = checkSimulation(...(await resolveBundleStep(exported["machine"] as Machine, given)));
+    const simulation = checkSimulation(...(await resolveBundles(exported["machine"] as Machine, given)));
     readExamples(simulation);
-    return { ...simulation, machineFile: { url, isImplied: true } };
+    return { ...simulation, machineFile: simulation.machineFile ?? { url, isImplied: true } };
   } catch (error) {
     throw new Error(`${file}: ${describeError(error)}`, { cause: error });
   }

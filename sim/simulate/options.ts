@@ -79,6 +79,7 @@ export const TEST_FIELDS = [
   "alike",
   "harmlessReads",
   "upgradeFrom",
+  "bundle",
 ];
 
 /** Checks the arguments of `simulate`. Throws a TypeError or RangeError that names a bad option. */
@@ -137,7 +138,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     faults: parseFaults(faults),
     keys: options.keys,
     alike,
-    machineFile: checkMachineFile(options.machineFile),
+    machineFile: checkMachineFile(options.bundle ?? options.machineFile, options.bundle !== undefined),
     harmlessReads: checkHarmlessReads(options.harmlessReads),
   };
 }

@@ -5,7 +5,8 @@ import { shellWord } from "../../host/base/text.js";
 import { warn } from "../../host/base/warning.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { GivenOptions, SimulateOptions } from "./api.js";
-import { resolveBundleStep } from "./bundle-step.js";
+import { resolveBundles } from "./bundles.js";
+import { watchModuleVariables } from "./checks/module-variables.js";
 import { warningsOf } from "./checks/warnings.js";
 import { AIMS, seedOfRun } from "./cluster/focus.js";
 import { realTime } from "./environment/real-time.js";
@@ -53,11 +54,15 @@ export async function simulate<State, C, Q, Outside = undefined, Caller = unknow
   machine: Machine<State, C, Q, Caller>,
   options: GivenOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside, NoInfer<Caller>> = {},
 ): Promise<SimulationSummary> {
-  const [tested, untyped] = await resolveBundleStep(machine as Machine, options as unknown as SimulateOptions);
+  const [tested, untyped] = await resolveBundles(machine as Machine, options as unknown as SimulateOptions);
   const simulation = checkSimulation(tested, untyped);
   const summary = emptySummary(simulation.machine.commands);
+  // Isolated members test the effect of such variables.
+  const noteChangedVariables =
+    simulation.machineFile === undefined ? await watchModuleVariables(simulation) : undefined;
   let failure = await findFailure(simulation, untyped, summary);
   if (failure === undefined) {
+    await noteChangedVariables?.();
     for (const { code, text } of warningsOf(simulation.coverage, summary)) {
       summary.warnings.push(text);
       warn(code, `machine "${machine.name}": ${text}`);

@@ -17,6 +17,10 @@ const MAX_PLACES = 16;
 /** The shortest read value that is searched for in a state. A shorter one could be there by chance. */
 const MIN_DISTINCT_LENGTH = 7;
 
+const PINNED_IN_BUNDLES = /^(Date\.now|(new )?Date|Math\.random|crypto\.randomUUID)\(\)$/;
+const BUNDLE_HINT =
+  "\n  This call is safe in a command of a bundle, outside its external packages. To test a bundle, give the option bundle.";
+
 const HINTS: Readonly<Record<Aspect, string>> = {
   clock: "use context.now, or pass the time in the input",
   random: "use context.random(), or pass the value in the input",
@@ -82,8 +86,9 @@ export function placeOf({ caller, source, trace }: Read): string {
 export function blame({ aspect, caller, source, trace }: Read, { text }: Pick<Finding, "text">): Finding {
   const frames = aspect === "rowOrder" ? "" : framesOf(trace);
   const details = text.replace(/^.*/, "");
+  const alternative = PINNED_IN_BUNDLES.test(source) ? BUNDLE_HINT : "";
   return {
     rule: "determinism",
-    text: `${caller} reads ${source}, which differs from member to member: ${HINTS[aspect]}.${frames}${details}`,
+    text: `${caller} reads ${source}, which differs from member to member: ${HINTS[aspect]}.${frames}${details}${alternative}`,
   };
 }

@@ -15,7 +15,7 @@ export function checkDueTimes({ alike }: Variation, code: Machine, state: unknow
   const check = (name: string, due: object): Checked => {
     const evaluate = (member: number, variation: Variation) => {
       const environment = new CallEnvironment(variation, { member, caller: `due.${name}`, now, seed: 0 });
-      const evaluated = enterFor(due)(environment, () => dueTime(code, name, state));
+      const evaluated = enterFor(code, due)(environment, () => dueTime(code, name, state));
       return andThen(evaluated, (time) => ({ time, reads: environment.reads }));
     };
     return andThen(evaluate(1, { alike }), (first) => {

@@ -5,6 +5,7 @@ import { adviceFor, type Call, isRefusal, subjectOf } from "../calls.js";
 import { isEngineError } from "../environment/engine-errors.js";
 import { framesOf } from "../environment/frames.js";
 import { HangError } from "../environment/hangs.js";
+import { RequestInCommandError } from "../environment/requests.js";
 import { showOutcome } from "./agreement.js";
 import type { Coverage } from "./coverage.js";
 import { findStateDifference } from "./difference.js";
@@ -46,7 +47,7 @@ export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome:
       rule: "queries change nothing",
       text: `${subjectOf(call)} changes the state, which only a command may do.${framesOf(outcome.error)}`,
     };
-  if (!isEngineError(outcome.error)) return checkHang(call, outcome);
+  if (!isEngineError(outcome.error)) return checkConduct(call, outcome);
   const hint = "The engine raised this error. To refuse an input, check it and throw an error of your own.";
   return {
     rule: "errors are deliberate",
@@ -54,7 +55,10 @@ export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome:
   };
 }
 
-export function checkHang(call: Call, outcome: Outcome): Finding | undefined {
+/** Refuses a call that has hung, or has tried to send a request. */
+export function checkConduct(call: Call, outcome: Outcome): Finding | undefined {
+  if ("error" in outcome && outcome.error instanceof RequestInCommandError)
+    return { rule: "no side effects", text: `${subjectOf(call)} ${outcome.error.message}.${framesOf(outcome.error)}` };
   if (!("error" in outcome && outcome.error instanceof HangError)) return undefined;
   const hint =
     "Look for an await of something that waits for this very call, such as a lock, or the outer object of an ORM inside a transaction.";

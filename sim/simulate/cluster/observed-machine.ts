@@ -21,7 +21,7 @@ import { checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, type Read, within } from "../environment/environment.js";
-import { invoke } from "../environment/invoke.js";
+import { invoke, runPinned } from "../environment/invoke.js";
 import { isConnection, overrideFunctions } from "../environment/sqlite.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
@@ -131,9 +131,9 @@ export class ObservedMachine {
     return {
       ...code,
       previous: previous && this.#wrap(previous),
-      ...(initial && { initial: (state) => this.#setUp(state, 0, EPOCH, () => initial(state)) }),
+      ...(initial && { initial: (state) => this.#setUp(code, state, 0, EPOCH, () => initial(state)) }),
       ...(migrate && {
-        migrate: (state, from) => this.#setUp(state, code.version, this.#time, () => migrate(state, from)),
+        migrate: (state, from) => this.#setUp(code, state, code.version, this.#time, () => migrate(state, from)),
       }),
       commands: byName(
         code.commands,
@@ -166,9 +166,10 @@ export class ObservedMachine {
   }
 
   /** Runs `initial` or a migration with a pin that the model has too, in place of its entry's. */
-  #setUp<Result>(state: unknown, seed: number, now: number, setup: () => Result): Result {
-    if (isConnection(state)) overrideFunctions(state, new SimulatedPin({ index: 0, now, seed }));
-    return setup();
+  #setUp<Result>(code: Machine, state: unknown, seed: number, now: number, setup: () => Result): Result {
+    const pin = new SimulatedPin({ index: 0, now, seed });
+    if (isConnection(state)) overrideFunctions(state, pin);
+    return runPinned(code, pin, setup);
   }
 
   /** `context.now` of this member's last command. */

@@ -1,12 +1,14 @@
 /** Runs a function of a machine in a member's environment. */
 
 import type { CommandContext, Machine, MaybePromise, QueryContext } from "../../../host/machine/machine.js";
+import type { Pin } from "../../../host/machine/pin.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { type Arguments, type Call, copyValue } from "../calls.js";
-import { settle } from "../maybe-async.js";
+import { andThen, settle } from "../maybe-async.js";
 import { type Environment, within, withinAsync } from "./environment.js";
 import { unlessHanging } from "./hangs.js";
 import { Heartbeat } from "./heartbeat.js";
+import { attemptedRequests } from "./requests.js";
 import { isConnection, overrideFunctions, setRowOrder } from "./sqlite.js";
 
 type Handler = (state: unknown, input: unknown, context?: CommandContext | QueryContext) => unknown;
@@ -15,13 +17,36 @@ export function handlersOf(machine: Machine, kind: Call["kind"]): Readonly<Recor
   return (kind === "command" ? machine.commands : machine.queries) as Record<string, Handler>;
 }
 
-export function isAsync(code: object): boolean {
+function isAsync(code: object): boolean {
   return Symbol.toStringTag in code && code[Symbol.toStringTag] === "AsyncFunction";
 }
 
-/** Chooses the cheapest way to run a function in an environment: `withinAsync` only if it is async. */
-export function enterFor(code: object): typeof within {
-  return isAsync(code) ? withinAsync : within;
+/** Chooses the cheapest way to run a function in an environment. Any function of a durable machine may await. */
+export function enterFor({ isDurable }: Machine, code: object): typeof within {
+  return isDurable === true || isAsync(code) ? withinAsync : within;
+}
+
+/** Runs code with a pin, if the machine is that of a bundle. */
+export function runPinned<Result>({ withPin }: Machine, pin: Pin | undefined, code: () => Result): Result {
+  return withPin === undefined || pin === undefined ? code() : withPin(pin, code);
+}
+
+/** Runs code that calls `handler`. If it tries to send a request, that is its outcome. */
+function runIn(
+  machine: Machine,
+  environment: Environment,
+  name: string,
+  code: () => unknown,
+  handler: object = code,
+): MaybePromise<Outcome> {
+  const run = () => enterFor(machine, handler)(environment, () => runPinned(machine, environment.pin, code));
+  return settle(
+    () => unlessHanging(name, run()),
+    (outcome) => {
+      const error = attemptedRequests.get(environment);
+      return error === undefined ? outcome : { error };
+    },
+  );
 }
 
 /** Runs a machine's command or query in an environment. It gets copies of its arguments; the outcome is no copy. */
@@ -41,12 +66,8 @@ export function invoke(
   const db = isConnection(state) ? state : undefined;
   if (db !== undefined) overrideFunctions(db, environment.pin);
   const resetRowOrder = db && setRowOrder(db, environment);
-  return settle(
-    () =>
-      unlessHanging(
-        name,
-        enterFor(handler)(environment, () => handler.apply(handlers, args)),
-      ),
+  return andThen(
+    runIn(machine, environment, name, () => handler.apply(handlers, args), handler),
     (outcome) => {
       resetRowOrder?.();
       return outcome;
@@ -55,7 +76,10 @@ export function invoke(
 }
 
 /** Runs `initial` or `migrate`. Rows keep their usual order, because a migration that rebuilds a table copies it in that order. */
-export function invokeSetup<Result>(environment: Environment, state: unknown, setup: () => Result): Result {
+export function invokeSetup(machine: Machine, environment: Environment, state: unknown, setup: () => unknown): unknown {
   if (isConnection(state)) overrideFunctions(state, environment.pin);
-  return unlessHanging("initial or migrate", within(environment, setup));
+  return andThen(runIn(machine, environment, "initial or migrate", setup), (outcome) => {
+    if ("error" in outcome) throw outcome.error;
+    return outcome.result;
+  });
 }

@@ -14,6 +14,7 @@ import { stopWatchingForHangs, watchForHangs } from "./hangs.js";
 import { patchLocale } from "./locale.js";
 import { Patches } from "./patches.js";
 import { suspendFakeTimers } from "./real-time.js";
+import { patchRequests } from "./requests.js";
 import { patchTimers } from "./timers.js";
 
 /** The base of the members' simulated `process.pid`, above the ids of real processes. */
@@ -29,7 +30,16 @@ let hasWarned = false;
 export async function intercepted<Result>(work: () => Promise<Result>): Promise<Result> {
   if (users++ === 0) {
     suspendFakeTimers(realTimers);
-    for (const patch of [patchClocks, patchRandom, patchProcess, patchDates, patchLocale, patchTimers, patchErrors])
+    for (const patch of [
+      patchClocks,
+      patchRandom,
+      patchProcess,
+      patchDates,
+      patchLocale,
+      patchTimers,
+      patchErrors,
+      patchRequests,
+    ])
       patch(sources);
     syncBuiltinESMExports();
     warnOfRealImports();

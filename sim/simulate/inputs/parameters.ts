@@ -13,6 +13,12 @@ export function mayTakeInput(handler: CallableFunction): boolean {
   return /^[^(]*\(\s*\.{3}/.test(String(handler)) || /^(\.{3})?[a-z${[]/i.test(fromSecondParameter(handler));
 }
 
+/** The fields that a handler destructures from its input; none if it takes the input as a whole. */
+export function fieldsOfInput(handler: CallableFunction): string[] {
+  const [, pattern = ""] = /^\{([^{}]*)\}/.exec(fromSecondParameter(handler)) ?? [];
+  return pattern.split(",").flatMap((field) => /[\w$.]+/.exec(field)?.[0] ?? []);
+}
+
 /** Patterns for a second parameter that is not meant to be `past` or `step`, judging by its name and its default. */
 const OWN_PARAMETERS = { past: /^(?!past\b)\w+\s*=/, step: /^(?!step\b)\w+\s*=\s*(?:[-\d"'`]|true\b|false\b)/ };
 

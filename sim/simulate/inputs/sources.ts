@@ -7,6 +7,7 @@ import type { InputSchema } from "../../../host/machine/schema.js";
 import type { GivenOptions, SimulateOptions } from "../api.js";
 import { adviceFor, CALLER } from "../calls.js";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.js";
+import { outboxGenerators } from "./outbox.js";
 import { keepingDefault, mayTakeInput, takesInput } from "./parameters.js";
 
 type AnyGenerator = NonNullable<SimulateOptions["caller"]>;
@@ -50,6 +51,11 @@ export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
     }
     if (typeof source === "object") calls.set(name, { ...source, ...calls.get(name) });
     else if (source !== undefined && !calls.has(name)) leftOut.set(name, `${source}. ${adviceFor(name)}`);
+  }
+  const withoutSchema = [...leftOut.keys()].filter((name) => machine.inputs?.[name] === undefined);
+  for (const [name, generator] of outboxGenerators(machine, withoutSchema)) {
+    calls.set(name, { generator });
+    leftOut.delete(name);
   }
   if (leftOut.size > 0 && !canRun)
     throw new TypeError([...leftOut].map(([name, reason]) => `"${name}" needs a generator: ${reason}`).join("\n"));

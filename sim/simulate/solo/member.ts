@@ -100,7 +100,7 @@ export class SoloMember {
       new SimulatedPin({ index: SETUP_INDEX, now: EPOCH, seed: 0 }),
     );
     await store.open(code);
-    await store.fill(SETUP_INDEX, code, (state) => invokeSetup(environment, state, () => code.initial?.(state)));
+    await store.fill(SETUP_INDEX, code, (state) => invokeSetup(code, environment, state, () => code.initial?.(state)));
     return effectIn(environment);
   }
 
@@ -113,7 +113,7 @@ export class SoloMember {
       if (next.version <= from) continue;
       await this.store.replace(
         index,
-        (state) => invokeSetup(environment, state, () => next.migrate?.(state, from)),
+        (state) => invokeSetup(next, environment, state, () => next.migrate?.(state, from)),
         next.needsSteps?.(from) ? "stepwise" : "migration",
       );
       this.code = next;

@@ -15,7 +15,7 @@ import { noteCall } from "../checks/coverage.js";
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
-import { checkHang, checkOutcome, noteEffect } from "../checks/outcomes.js";
+import { checkConduct, checkOutcome, noteEffect } from "../checks/outcomes.js";
 import { checkBuiltIns, checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
@@ -263,7 +263,7 @@ class SoloRun {
           effect.finding ??
           (this.#first.code === machine
             ? checkOutcome(coverage, call, effect.outcome)
-            : checkHang(call, effect.outcome));
+            : checkConduct(call, effect.outcome));
         const recorded = this.#record(call, given, effect);
         return machine.tags === undefined ? recorded : andThen(recorded, () => this.#checkTags(call, given, effect));
       },

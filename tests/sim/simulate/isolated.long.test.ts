@@ -37,12 +37,12 @@ const stored = (body: string, value: string, stamp = "0") => `export const machi
   commands: { async keep(store) { ${body}; store.value = ${value}; } },
 });`;
 
-function outputOf(machine: string, args = ["test.mjs"]): string {
+function outputOf(machine: string, args = ["test.mjs"], test = TEST): string {
   const cwd = temporaryDirectory();
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
   writeFileSync(join(cwd, "machine.mjs"), HEAD + machine);
-  writeFileSync(join(cwd, "test.mjs"), TEST);
+  writeFileSync(join(cwd, "test.mjs"), test);
   for (const name of ["empty.mjs", "empty.tsx"]) writeFileSync(join(cwd, name), "");
   const { stderr, stdout } = spawnSync(process.execPath, args, { cwd, encoding: "utf8" });
   return stdout + stderr;
@@ -111,3 +111,28 @@ it("the command line only names a slow command if it has no time limit", () => {
   expect(output).not.toContain("machines respond");
   expect(output).toMatch(/seed \d+ has been blocked for 10 s, in or after command "keep"/);
 }, 180_000);
+
+it("a value that a module keeps from an earlier call fails only by its effect", () => {
+  expect(outputOf(inMemory("first ??= key", "first"))).toContain("another effect on a member that has just started");
+  expect(outputOf(inMemory("first ??= key", "1"))).toMatch(/^warnings: 0\n/);
+});
+
+it.each([
+  [
+    "accepts what it pins",
+    inMemory("", "[Date.now(), +new Date(), Math.random(), crypto.randomUUID()]"),
+    /^warnings: 0\n$/,
+  ],
+  ["accepts it after an await", stored("await null", "[Date.now(), Math.random()]"), /^warnings: 0\n$/],
+  ["objects to the rest", inMemory("", "performance.now()"), /reads performance\.now\(\), which differs/],
+  [
+    "objects to a value from its loading",
+    `first = Math.random(); ${inMemory("", "first")}`,
+    /loading reads Math\.random/,
+  ],
+])("with a bundle, simulate %s", (_, machine, output) => {
+  const program = `import { execFileSync } from "node:child_process";
+    execFileSync(process.execPath, ${JSON.stringify([SIM[0], "bundle", "machine.mjs", "--out", "out"])}, { stdio: "ignore" });
+    ${TEST.replace("generate, machineFile,", 'generate, bundle: "out",')}`;
+  expect(outputOf(machine, undefined, program)).toMatch(output);
+});

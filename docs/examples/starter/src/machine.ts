@@ -1,5 +1,6 @@
 // The replicated state, and the commands that change it. Every member runs every command, so a command may use only
-// the database and its arguments: no Date.now(), Math.random(), process.env or network.
+// the database and its arguments: no process.env or network. Date.now() and Math.random() are safe only in the bundle,
+// so prefer the context's `now` and `uuid()`, or give `simulate` the option `bundle`.
 import Sqlite, { type Database } from "better-sqlite3";
 import { defineDurableMachine, sqliteStore } from "metalraft/replica";
 import * as v from "valibot";

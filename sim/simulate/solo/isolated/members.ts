@@ -27,6 +27,8 @@ const MAX_CALLS = { withReads: 30_000, withoutReads: 8000 };
 const STATE_INTERVAL = 16;
 /** The numbers of a failing run's last calls that shrinking tries. Each attempt starts two threads. */
 const TAILS = [1, 2, 4, 16, Number.POSITIVE_INFINITY];
+/** The number of runs that are also repeated by a member without a past. */
+const RESTARTS = 2;
 
 interface Run {
   readonly seed: number;
@@ -99,11 +101,27 @@ export class IsolatedMembers {
       const { calls, seed } = shrunk.at(-1) as Run;
       return { seed, calls: calls.map(({ call }) => call), finding: await this.#explain(at + 2, shrunk) };
     }
+    const afterRestart = first.hasCustomStore ? undefined : await this.#compareWithRestart(runs, first);
+    if (afterRestart !== undefined) return afterRestart;
     // Only these members see the reads of a library that took a source when it loaded.
     const known = [...this.simulation.coverage.reads.keys()];
     for (const read of [first, ...others].flatMap(({ reads }) => reads))
       if (!known.some((place) => place.startsWith(`${read.caller} ${read.source} `))) noteRead(this.simulation, read);
     this.#places = this.simulation.coverage.reads.size;
+    return undefined;
+  }
+
+  /** Repeats the last runs, each in a new thread. Members that have made the same calls would keep the same values. */
+  async #compareWithRestart(runs: readonly Run[], first: MemberReport): Promise<Disagreement | undefined> {
+    for (let at = Math.max(1, runs.length - RESTARTS); at < runs.length; at++) {
+      const alone = runs.slice(at, at + 1);
+      const restarted = await this.#start(1, alone, undefined, STATE_INTERVAL);
+      const [run] = upToDifference(alone, { ...first, hashes: first.hashes.slice(at) }, restarted) ?? [];
+      if (run === undefined) continue;
+      const text =
+        "these calls have another effect on a member that has just started, so a variable of the module keeps a value from earlier calls: move it into the state.";
+      return { seed: run.seed, calls: run.calls.map(({ call }) => call), finding: { rule: "agreement", text } };
+    }
     return undefined;
   }
 

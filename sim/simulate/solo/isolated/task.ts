@@ -5,7 +5,7 @@ import type { Read, Setting } from "../../environment/environment.js";
 import type { SoloCall } from "../steps.js";
 
 export interface MemberTask {
-  /** The URL of the module that exports the machine. */
+  /** The URL of the module that exports the machine, or of its bundle. */
   readonly machineFile: string;
   readonly name: string;
   readonly version: number;

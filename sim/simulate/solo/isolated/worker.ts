@@ -1,6 +1,9 @@
 /** An isolated member. It loads the machine's file in its own environment, and makes the calls of its task. */
 
+import { statSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { parentPort, workerData } from "node:worker_threads";
+import { loadBundle } from "../../../../host/machine/bundle/load.js";
 import { hashOf } from "../../../../host/machine/equality.js";
 import { isPromise, type Machine } from "../../../../host/machine/machine.js";
 import { comparable } from "../../checks/agreement.js";
@@ -16,6 +19,8 @@ import type { MemberReport, MemberTask } from "./task.js";
 const LOADING = "a module that is loading";
 
 async function loadMachine({ machineFile, name, version }: MemberTask): Promise<Machine> {
+  const path = fileURLToPath(machineFile);
+  if (statSync(path).isDirectory()) return loadBundle(path, { application: path, name });
   const module: { default?: Partial<Machine> & { default?: Machine } } = await importModule(machineFile);
   const exported = { ...module.default, ...module } as Record<string, Partial<Machine> | undefined>;
   const matches = (one?: Partial<Machine>): one is Machine => one?.name === name && one.version === version;
