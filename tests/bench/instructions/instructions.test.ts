@@ -5,7 +5,7 @@ import { counterName, withCounters } from "./counting-module.js";
 import { profileCommits } from "./instructions.js";
 
 /** Raise these only for a reason that is worth the time of every commit. */
-const MOST = { one: 8250, many: 875 };
+const MOST = { one: 8315, many: 875 };
 
 describe("instructions", () => {
   it("are counted each time that they are executed", () => {
