@@ -30,7 +30,8 @@ export const overloadBesideWitness: Experiment = ({ note, open, random, timeout 
   const size = pick(random, [32, 256, KIB, window.maxMessage / 2]);
   // The leader's disk takes the most that may be uncommitted in a tenth of an election timeout.
   const batch = Math.min(window.windowEntries, Math.floor(uncommittedBytes / size));
-  const slower = 2 + random.below(13);
+  // The follower's takes up to 0.8, the limit of a sync. Beyond an election timeout, it would count as hanging.
+  const slower = 4 + random.below(5);
   const stall = pick(random, [0, 1.5, 3]) * timeout;
   note(
     `a window of ${window.windowBytes} bytes, entries of ${size}, a disk ${slower} times slower, a stall of ${stall} ms`,
