@@ -51,6 +51,8 @@ export class TransactionScope implements Scope {
       this.failure ??= findClosedCall();
       if (applying !== undefined) await applying;
     } catch (error) {
+      // It may come from a statement that passes no wrapper.
+      if (error !== this.full?.error) this.#noteIfFull(error);
       throw isOfClosedDriver(error) ? new ClosedConnectionError({ cause: error }) : error;
     } finally {
       // A rehearsal always returns a promise, and its migration must behave alike.
@@ -88,13 +90,17 @@ export class TransactionScope implements Scope {
       const exhaustion = this.full && fromObjection(error, this.full);
       if (exhaustion !== undefined) throw exhaustion;
       if (isFatalIfCaught(this.connection.raw, error)) this.failure = error;
-      if (sqliteFailureOf(error) === "FULL")
-        this.full = { error: error as Error, hasEndedTransaction: !this.connection.isInTransaction };
+      this.#noteIfFull(error);
       throw error;
     } finally {
       // At once, because a driver's own `transaction()` would commit its part outside of ours.
       if ((mayEnd || hasThrown) && !this.connection.isInTransaction) this.#checkLoss();
     }
+  }
+
+  #noteIfFull(error: unknown): void {
+    if (sqliteFailureOf(error) === "FULL")
+      this.full = { error: error as Error, hasEndedTransaction: !this.connection.isInTransaction };
   }
 
   #isMigration(): boolean {

@@ -164,7 +164,7 @@ it("a machine without caller refuses that option, and its handlers get no more t
   });
   const { commands, queries } = await cluster.start(machine, 1);
   expect(await cluster.settle(Promise.all([commands.fields(), queries.depth()]))).toEqual([
-    ["now", "index", "random"],
+    ["now", "index", "random", "uuid"],
     3,
   ]);
   // @ts-expect-error The machine declares no caller.
