@@ -79,7 +79,7 @@ const STORED_DATA: readonly (readonly [...Row, tests: string, title: string])[] 
     "tests/e2e/released/archived-replicas.test.ts", "its old result"],
   ["scripts-never-joined", "Scripts that can only have run as one still fill a new database.",
     "host/machine/sqlite/schema/stepwise.ts", "!(mayLeaveOrphans && plan.join(step, step + 1)) && !plan.joinBackwards()", "true",
-    "tests/host/machine/sqlite/migration-routes.long.test.ts", "only run as one script"],
+    "tests/host/machine/sqlite/migration-routes.long.test.ts", "may leave orphans to later ones"],
   ["first-activation-stays-lost", "A recovery makes up an activation of which the record has no copy.",
     "host/recovery/replica-stand-ins.ts", "withoutVersion.size === 0", "true",
     "tests/host/recovery/stopped-member.test.ts", "of which there is no copy"],

@@ -345,7 +345,7 @@ test("a table that has run out of ids stops no member, and hides no full disk", 
   await Promise.all([commands.exec("INSERT INTO t VALUES (2)"), runsOut("INSERT INTO t VALUES (NULL)")]);
   assert.equal(await queries.count("t"), 2);
   const stopped = new Promise((resolve) => replica.on("error", resolve));
-  commands.exec(`PRAGMA max_page_count = 50; ${fill(1000)}`).catch(() => undefined);
+  commands.exec(`INSERT INTO t VALUES (3); PRAGMA max_page_count = 50; ${fill(1000)}`).catch(() => undefined);
   assert.match((await stopped).message, /database or disk is full/);
 });
 

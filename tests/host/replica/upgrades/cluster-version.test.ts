@@ -6,7 +6,6 @@ import {
   type CommandContext,
   defineDurableMachine,
   defineMachine,
-  type Machine,
   type Replica,
   sqliteStore,
   startReplica,
@@ -114,23 +113,25 @@ describe("the cluster version", () => {
 
 it("a migration has the leader's time, however old the last entry is", async ({ skip }) => {
   skip(...WITHOUT_SQLITE);
-  const define = (migrations: string[], previous?: Machine) =>
-    defineDurableMachine({
-      name: "days",
-      ...sqliteStore(openDatabase),
-      ...(previous && { previous }),
-      migrations,
-      commands: {},
-      queries: { days: (db: Database) => db.prepare("SELECT max(at) - min(at) AS n FROM times").get()?.["n"] },
-    }) as Machine;
-  const list = ["CREATE TABLE times AS SELECT julianday() AS at", "INSERT INTO times VALUES (julianday())"];
-  const first = define(list.slice(0, 1));
   const cluster = new VirtualCluster(1);
-  await cluster.start(first, 1);
+  const nextWeek = Date.now() + 7 * 864e5;
+  const first = {
+    name: "days",
+    ...sqliteStore(openDatabase),
+    initial: (db: Database) => db.exec("CREATE TABLE times AS SELECT julianday() AS at"),
+    commands: {},
+    queries: { days: (db: Database) => db.prepare("SELECT max(at) - min(at) AS n FROM times").get()?.["n"] },
+  };
+  const migrate = (db: Database) => {
+    db.exec("INSERT INTO times VALUES (julianday())");
+    // The week passes in the rehearsal, while the leader appends nothing.
+    cluster.setTimeOfDay(nextWeek);
+  };
+  const previous = defineDurableMachine(first);
+  await cluster.start(previous, 1);
   await cluster.stop(1);
-  cluster.setTimeOfDay(Date.now() + 7 * 864e5);
-  const replica = await cluster.start(define(list, first), 1);
-  expect(await cluster.settle(replica.queries["days"]?.() as Promise<number>)).toBeCloseTo(7);
+  const replica = await cluster.start(defineDurableMachine({ ...first, version: 2, previous, migrate }), 1);
+  expect(await cluster.settle(replica.queries.days())).toBeCloseTo(7);
 });
 
 describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
