@@ -59,6 +59,11 @@ describe("imports", () => {
     expect(loaded.filter((file) => /^host\/(server|kv)\//.test(file))).toEqual([]);
   });
 
+  it("`metalraft/server` loads the key-value server only when one is started", () => {
+    const declarations = readFileSync(new URL("../../host/server/index.ts", import.meta.url), "utf8");
+    expect(declarations.match(/^(?:import|export) (?!type)[^;(]* from "\.\/.*/gm)).toBeNull();
+  });
+
   it("`metalraft/replica`, with callHandler, loads nothing of the key-value server", () => {
     const loaded = [...loadedWith("host/replica.ts")];
     expect(loaded).toContain("host/handler/call-handler.ts");
