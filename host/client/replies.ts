@@ -30,6 +30,8 @@ export interface Refused {
   readonly kind: "refused";
   readonly status: number;
   readonly body: ErrorBody;
+  /** Whether the same request may succeed a little later. */
+  readonly mayPass: boolean;
 }
 
 /** No node has responded. */
@@ -87,11 +89,12 @@ export function judgeResponse(node: string, status: number, json: unknown, trait
   }
   const body = parsed.output;
   if (status === MISDIRECTED) return { node, problem: body.message, next: "later" };
-  const refused = { kind: "refused", status, body } as const;
-  return { node, problem: body.message, next: nextAfter(refused, traits), refused, isRateLimited };
+  const next = nextAfter(status, body, traits);
+  const refused = { kind: "refused", status, body, mayPass: next === "later" } as const;
+  return { node, problem: body.message, next, refused, isRateLimited };
 }
 
-function nextAfter({ body: { definite }, status }: Refused, { isLocal, isRepeatable }: RequestTraits): Failure["next"] {
+function nextAfter(status: number, { definite }: ErrorBody, { isLocal, isRepeatable }: RequestTraits): Failure["next"] {
   if (status === TOO_MANY_REQUESTS) return "later";
   // A node that was removed or cut off knows no leader, but another one may.
   if (status === UNAVAILABLE && (definite || isRepeatable)) return "later";
