@@ -25,11 +25,12 @@ export class Job {
   constructor(
     private readonly root: () => number | undefined,
     private readonly mark: string,
+    private readonly list = listProcesses,
   ) {}
 
   /** Returns the pids of the job's running processes, and remembers those processes. */
   scan(): Set<number> {
-    const all = listProcesses();
+    const all = this.list();
     const session = all.find(({ pid }) => pid === process.pid)?.session;
     const steps = all.filter(({ leadsSession }) => !leadsSession);
     const found = steps.filter(

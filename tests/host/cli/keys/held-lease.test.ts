@@ -2,79 +2,74 @@
 
 import { Readable } from "node:stream";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import * as connect from "../../../../host/cli/keys/connect.js";
-import * as entries from "../../../../host/cli/keys/entries.js";
-import * as queue from "../../../../host/cli/keys/wait-queue.js";
-import * as child from "../../../../host/cli/process/child.js";
+import { reasonOf } from "../../../../host/base/fs-errors.js";
+import { HeldLease } from "../../../../host/cli/keys/held-lease.js";
+import { keepRenewing } from "../../../../host/cli/keys/lease.js";
+import { supervise } from "../../../../host/cli/keys/lock.js";
 import { ClusterClient } from "../../../../host/client/cluster-client.js";
 import { type NodeTransport, SilenceError } from "../../../../host/client/node-transport.js";
-import { complaintOf } from "../complaint.js";
 
-function deferred() {
-  let resolve: (value: number) => void = () => undefined;
-  const promise = new Promise<number>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
-}
+/** The lines on standard error, with their times. */
+let told: [text: string, at: number][] = [];
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  told = [];
+  const write = vi
+    .spyOn(process.stderr, "write")
+    .mockImplementation((text) => told.push([`${text}`, performance.now()]) > 0);
   onTestFinished(() => {
     vi.useRealTimers();
-    vi.restoreAllMocks();
+    write.mockRestore();
   });
 });
 
-/**
- * Runs a command whose first request gets a lease. Later ones meet silence, or a response that never ends.
- * @returns its complaint, and when it asked for the lease
- */
-async function cutOff(args: string[], ttl: number, network: "silent" | "trickling" = "silent") {
-  const granted = deferred();
+/** A client whose first request gets a lease. Later ones meet silence, or a response that never ends. */
+function cutOffClient(ttl: number, network: "silent" | "trickling"): ClusterClient {
   let requests = 0;
-  const transport: NodeTransport = async (_, { method, timeout }) => {
-    if (requests++ > 0 && (network === "silent" || method === "DELETE"))
+  const transport: NodeTransport = async (_, { timeout }) => {
+    if (requests++ > 0 && network === "silent")
       await new Promise((_, reject) => setTimeout(reject, timeout, new SilenceError("no answer")));
-    granted.resolve(performance.now());
     const body = requests > 1 ? new Readable({ read() {} }) : Readable.from([Buffer.from(`{"id":"7","ttl":${ttl}}`)]);
     return Object.assign(body, { statusCode: 200 });
   };
   const nodes = [1, 2, 3].map((port) => ({ host: "node", port }));
-  const client = new ClusterClient(nodes, transport, { timeout: 60_000, onRetry() {} });
-  vi.spyOn(connect, "lastingClientOf").mockResolvedValue(client as never);
-  const complaint = complaintOf(args);
-  const askedAt = await granted.promise;
-  await vi.advanceTimersByTimeAsync(3 * ttl * 1000 + 60_000);
-  return { askedAt, complaint: await complaint };
+  return new ClusterClient(nodes, transport, { timeout: 60_000, onRetry() {} });
 }
 
 test.each([
   [2, "silent", 1333, 1800],
   [2, "trickling", 1333, 1800],
   [15, "silent", 10_000, 14_000],
-] as const)(
-  "with --ttl %i and a %s network, lock kills a stubborn job before the lock expires",
-  async (ttl, network, term, kill) => {
-    const signalledAt = new Map<string, number>();
-    const ended = deferred();
-    vi.spyOn(queue, "acquire").mockResolvedValue({ key: "job/7", revision: 2 });
-    vi.spyOn(child, "runProgram").mockReturnValue({
-      ended: ended.promise,
-      kill(signal) {
-        signalledAt.set(signal, performance.now());
-        if (signal === "SIGKILL") ended.resolve(137);
-      },
-    });
-    const { askedAt, complaint } = await cutOff(["lock", "job", "--ttl", `${ttl}`, "--", "job"], ttl, network);
-    expect(complaint).toContain("the lock job was lost");
-    expect((signalledAt.get("SIGTERM") ?? Number.POSITIVE_INFINITY) - askedAt).toBeLessThanOrEqual(term + 1);
-    expect((signalledAt.get("SIGKILL") ?? 0) - askedAt).toBeCloseTo(kill, -1);
-  },
-);
+] as const)("with --ttl %i and a %s network, a stubborn job ends before its lock", async (ttl, network, term, kill) => {
+  const askedAt = performance.now();
+  const lease = await HeldLease.grant(cutOffClient(ttl, network), ttl);
+  const signalledAt = { SIGTERM: Number.NaN, SIGKILL: Number.NaN };
+  let end: (status: number) => void = () => undefined;
+  const failure = supervise("job", lease, {
+    ended: new Promise((resolve) => {
+      end = resolve;
+    }),
+    kill(signal) {
+      signalledAt[signal] = performance.now() - askedAt;
+      if (signal === "SIGKILL") end(137);
+    },
+  }).catch(reasonOf);
+  await vi.advanceTimersByTimeAsync(2 * ttl * 1000);
+  expect(signalledAt.SIGTERM).toBeLessThanOrEqual(term + 1);
+  expect(signalledAt.SIGKILL).toBeCloseTo(kill, -1);
+  expect(await failure).toContain("the lock job was lost");
+});
 
 test("lease keep-alive says when its lease may have expired, and keeps trying", async () => {
-  vi.spyOn(entries, "write").mockResolvedValue(true);
-  const { complaint } = await cutOff(["lease", "keep-alive", "7"], 3);
-  expect(complaint).toMatch(/lease 7 may have expired.*\n.*no node answers/);
+  const askedAt = performance.now();
+  const onRenewed = vi.fn(async () => true);
+  const failure = keepRenewing(cutOffClient(3, "silent"), "7", onRenewed).catch((error: unknown) => [
+    reasonOf(error),
+    performance.now() - askedAt,
+  ]);
+  while (onRenewed.mock.calls.length === 0) await vi.advanceTimersByTimeAsync(0);
+  await vi.advanceTimersByTimeAsync(70_000);
+  expect(told).toEqual([[expect.stringContaining("lease 7 may have expired"), askedAt + 3000]]);
+  expect(await failure).toEqual([expect.stringContaining("no node answers"), expect.toSatisfy((ms) => ms > 60_000)]);
 });

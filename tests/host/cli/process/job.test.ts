@@ -2,7 +2,6 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Job } from "../../../../host/cli/process/job.js";
-import * as table from "../../../../host/cli/process/process-table.js";
 
 test("a step that was started just before SIGKILL is killed too", () => {
   const entry = (pid: number) => {
@@ -11,12 +10,15 @@ test("a step that was started just before SIGKILL is killed too", () => {
   const self = { ...entry(process.pid), environment: () => "" };
   const running = new Set([2 ** 30]);
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(table, "listProcesses").mockImplementation(() => [self, ...[...running].map(entry)]);
   vi.spyOn(process, "kill").mockImplementation((pid) => {
     running.delete(pid);
     if (pid === 2 ** 30) running.add(2 ** 30 + 1);
     return true;
   });
-  new Job(() => undefined, "LOCK=a").kill();
+  new Job(
+    () => undefined,
+    "LOCK=a",
+    () => [self, ...[...running].map(entry)],
+  ).kill();
   expect([...running]).toEqual([]);
 });

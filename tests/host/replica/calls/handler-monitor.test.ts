@@ -125,6 +125,7 @@ it("the counters show the timers and the keys", async () => {
     timerErrors: new Map(),
     overdueTimers: 0,
     keyBytes: 0,
+    maxKeyBytes: 128 << 20,
     liveQueries: 0,
   });
   await cluster.settle(replica.commands.jam(undefined, { key: "k" }));

@@ -29,9 +29,9 @@ test("a pod that lost its volume replaces what it was, even in a cluster without
     const members = Array.from({ length: count }, (_, i) => at(least + i));
     return joined(own)({ index: 1, committed: true, joint: false, leader: 1, term: 1, members });
   };
-  expect(next(8, 1)).toMatchObject({ what: "adding node 77", request: { body: { role: "learner" } } });
+  expect(next(8, 1)).toMatchObject({ what: "adding node 77", request: { json: { role: "learner" } } });
   expect(next(9)).toMatchObject({ what: "removing node 9" });
-  expect(next(8)).toMatchObject({ what: "adding node 77", request: { body: { role: "voter" } } });
+  expect(next(8)).toMatchObject({ what: "adding node 77", request: { json: { role: "voter" } } });
 });
 
 /** Stops a pod whose log has that many members. Kubernetes says "one pod" for a number of times, and then nothing. */
