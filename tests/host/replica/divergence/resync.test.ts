@@ -359,6 +359,8 @@ describe("a resync that meets another change", () => {
     await cluster.resync(2);
     await cluster.sleep(4000);
     expect(cluster.told.match(/now has the state of member 2/g)).toHaveLength(2);
+    // The comparison that lifts the verdict first waits for the member that is down.
+    await cluster.until(() => cluster.member(2).isReady);
     expect(await cluster.queryAll("lines")).toEqual(["24", "24", "24"]);
   });
 
