@@ -209,6 +209,7 @@ export interface StoreEnvironment {
 
 export interface StoreNotice {
   readonly kind:
+    | "indexes-rebuilt"
     | "local-statistics"
     | "migration-ambiguous"
     | "state-too-large"

@@ -2,8 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
+import { reasonOf } from "../../base/fs-errors.js";
 import type { StoreView } from "../durable-store.js";
 import type { StoreNotice } from "../machine.js";
+import { isMalformed } from "../store-errors.js";
 import { Connection } from "./connection.js";
 import { hasTable, INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
 import { captureImage, readImage } from "./image.js";
@@ -42,7 +44,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     readonly writer: Connection<Database>,
     private readonly reader: Connection<Database> | undefined,
     private readonly handle: FileHandle | undefined,
-    notice: (notice: StoreNotice) => void,
+    private readonly notice: (notice: StoreNotice) => void,
   ) {
     this.transactions = new Transactions(writer, () => vacuumIfDue(writer.raw, path, notice));
     writer.serve(path, handle && notice);
@@ -152,6 +154,27 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     const withIndexes = begun >= this.#indexesDueAt;
     await checkIntegrity((this.reader ?? this.writer).db, withIndexes);
     if (withIndexes) this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
+  }
+
+  /**
+   * Rebuilds the indexes of a restored snapshot if they do not match its tables. All members may have that snapshot, so
+   * no peer could repair it. Call this before any entry is applied.
+   * @param atAnySize false leaves a large database to the later checks
+   */
+  async mendIndexes(atAnySize: boolean): Promise<void> {
+    if (!atAnySize && (await stat(this.path)).size > MAX_CHECKED_AT_OPEN) return;
+    const damage = await this.#check().then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (!isMalformed(damage)) return;
+    try {
+      this.writer.raw.exec("REINDEX");
+    } catch {
+      // The tables are damaged too, which the next check reports.
+      return;
+    }
+    this.notice({ kind: "indexes-rebuilt", message: `the indexes of ${this.path} are rebuilt: ${reasonOf(damage)}` });
   }
 
   async close(): Promise<void> {

@@ -117,22 +117,11 @@ export function sqliteStore<Database extends SqliteDatabase>(
       const { environment, file } = opened.get(db) as Opened<Database>;
       const { path } = file;
       await writeDurably(`${path}.new`, snapshot);
-      const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
-      await file.close();
-      // Only now, because closing any descriptor of an open database releases SQLite's locks.
-      await expectDatabase(path);
-      await replacing(path, async () => {
-        if (keptAside.has(db))
-          await setAside(
-            path,
-            environment,
-            "is replaced by the state of another member",
-            unusedName(`${path}.replaced`),
-          );
-        else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
-        await installNew(path);
-      });
-      return openFile(path, environment, false).catch(blameSnapshot);
+      const isChecked = existsSync(`${path}.rebuild`) || storedIndexOf(file.writer.raw) === 0;
+      await replaceWithNew(file, environment, keptAside.has(db));
+      const restored = await openFile(path, environment, false).catch(blameSnapshot);
+      if (isChecked) await fileOf(restored).mendIndexes(existsSync(`${path}.replaced`));
+      return restored;
     },
 
     async close(db) {
@@ -171,6 +160,25 @@ function checkOptions(options: { readonly nativeDates?: unknown }): boolean {
   const { nativeDates = false } = options;
   if (typeof nativeDates === "boolean") return nativeDates;
   throw new TypeError(`nativeDates of sqliteStore is ${kindOf(nativeDates)}: give true or false`);
+}
+
+/** Closes a database, and puts the file with the suffix ".new" in its place. */
+async function replaceWithNew(
+  file: DatabaseFile<SqliteDatabase>,
+  environment: DurableEnvironment,
+  isKeptAside: boolean,
+): Promise<void> {
+  const { path } = file;
+  const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
+  await file.close();
+  // Only now, because closing any descriptor of an open database releases SQLite's locks.
+  await expectDatabase(path);
+  await replacing(path, async () => {
+    if (isKeptAside)
+      await setAside(path, environment, "is replaced by the state of another member", unusedName(`${path}.replaced`));
+    else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
+    await installNew(path);
+  });
 }
 
 /** Opens a database, and empties it if it was still being filled. */

@@ -1,6 +1,6 @@
 /** The indexes of a database that is too large for SQLite's own, blocking check. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { createReadStream, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
@@ -74,5 +74,17 @@ describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
       for await (const _ of store.comparedState?.(() => undefined) ?? []);
     };
     await expect(compare()).rejects.toThrow("missing from index names");
+  });
+
+  it("rebuilds those of a snapshot, which all members may have", async () => {
+    const machine = defineDurableMachine({ name: "users", ...sqliteStore(openDatabase), commands: {} });
+    const [directory, notice] = [temporaryDirectory(), vi.fn()];
+    const store = await machine.openStore({ id: 1, directory: async () => directory, slicer: TIME_SLICER, notice });
+    onTestFinished(async () => store.close?.());
+    const file = create(SCHEMAS[0] as string);
+    damage(file);
+    await store.restore(createReadStream(file));
+    await checkIntegrity(open(join(directory, "state.db")));
+    expect(notice.mock.calls).toMatchObject([[{ kind: "indexes-rebuilt" }]]);
   });
 });
