@@ -122,6 +122,10 @@ export class Replay {
   }
 
   /** The version that the log has activated; 0 before the first. */
+  get bundle(): string | undefined {
+    return this.#interpreter.versions.bundle;
+  }
+
   get version(): number {
     return this.#interpreter.versions.version;
   }

@@ -45,6 +45,7 @@ import type { OpenBundles } from "../state/bundles.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
+import { isDeploying } from "../upgrades/bundle-guard.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { describeMissingDigest } from "../upgrades/state-checks.js";
 import { notAloneError } from "./lone-start.js";
@@ -237,7 +238,8 @@ async function assemble(
     release(new TypeError(describeMissingDigest(machine)));
   if (bundles !== undefined && mayFound)
     await watchInitial(machine, watching, () => tryInitial(machine, directory)).catch(release);
-  const schemas = await watchInitial(machine, watching, () => ExpectedSchemas.read(machine, directory));
+  const versions = isDeploying(machine, bundles, parts.record.facts) ? "deployed" : "strict";
+  const schemas = await watchInitial(machine, watching, () => ExpectedSchemas.read(machine, directory, versions));
   const request = { machine, id, members, options, record: parts.record, events };
   const connect = async () => connectInProcess(request) ?? platform.connect(request);
   const connection = await connect().catch(release);

@@ -23,7 +23,7 @@ const MAX_KEPT_WITHOUT_SNAPSHOT = 4;
 
 export interface BundleGuardOptions {
   readonly kept: KeptBundles;
-  /** Names the tables and columns that a strict bundle expects, and that the database lacks. */
+  /** Names the tables and columns that the bundle expects, and that the database lacks. */
   findSchemaGap(): Promise<string | undefined>;
   /** Names the first of the bundle's migrations that differs from the one that has run. */
   checkMigrations(): Promise<string | undefined>;
@@ -55,6 +55,11 @@ export async function noteBundle({ bundle }: Machine, parts: ReplicaParts): Prom
   if (until !== undefined || standIn !== facts?.standIn)
     await record.update({ bundles: { ...facts, neededUntil, standIn } });
   return { ...kept, standIn };
+}
+
+/** Whether a member starts with another bundle than one that was in use when it last ran. */
+export function isDeploying({ bundle }: Machine, kept: KeptBundles | undefined, { bundles }: Facts): boolean {
+  return kept?.digests.some((each) => each !== bundle && bundles?.neededUntil?.[each] === undefined) === true;
 }
 
 export class BundleGuard {

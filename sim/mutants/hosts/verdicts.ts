@@ -61,6 +61,10 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
     ["starts-with-a-forgotten-field", "A program with a new field does not start on the old state.",
       "host/replica/upgrades/state-checks.ts", "if (gap) throw", "if (gap === null) throw"],
   ],
+  "replica/upgrades/forgotten-migrations": [
+    ["activates-a-forgotten-column", "A bundle with a new column needs a migration, also without strict.",
+      "host/replica/start/start.ts", '? "deployed" : "strict"', '? "strict" : "strict"'],
+  ],
   "replica/upgrades/imported-database": [
     ["precedes-the-founding", "States are compared only after the founding.",
       "host/replica/state/queued-machine.ts", "if (version === 0)", "if (version < 0)"],
@@ -69,6 +73,8 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   ],
   "machine/sqlite/indexes": [
     ["ignores-indexes", "Each row is looked up in each index.", "host/machine/sqlite/indexes.ts", "if (!found)", "if (found === null)"],
+    ["keeps-the-indexes-of-a-snapshot", "Wrong indexes in a snapshot are rebuilt.",
+      "host/machine/sqlite/database-file.ts", 'exec("REINDEX")', 'exec("SELECT 1")'],
     ["checks-indexes-only-at-a-start", "A comparison verifies the indexes.",
       "host/machine/durable-store.ts", "await view?.verify();", ""],
   ],

@@ -1,0 +1,46 @@
+/** A SQLite machine without `strict`, in real bundles. `SELECT *` hides a missing column, so no command would fail. */
+
+import { expect, it, onTestFinished } from "vitest";
+import { startReplica } from "../../../../host/index.js";
+import { BETTER_SQLITE, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { Project } from "../../machine/bundle/project.js";
+
+const DRIVER =
+  SQLITE_DRIVER === "node:sqlite" ? 'load("node:sqlite").DatabaseSync' : `load(${JSON.stringify(BETTER_SQLITE)})`;
+
+const source = (columns: string, more = "") => `import { createRequire } from "node:module";
+  import { defineDurableMachine, sqliteStore } from "metalraft";
+  const load = createRequire(import.meta.url);
+  const Database = ${DRIVER};
+  export default defineDurableMachine({
+    name: "bank",
+    ...sqliteStore((file) => new Database(file)),
+    initial: (db) => void db.exec("CREATE TABLE accounts (${columns}); INSERT INTO accounts DEFAULT VALUES"),
+    commands: { free: (db) => (({ balance, held }) => ${columns.includes("held") ? "balance - held" : "balance"})(db.prepare("SELECT * FROM accounts").get()) },
+    ${more}
+  });`;
+
+it.skipIf(WITHOUT_SQLITE[0]).each([
+  ["the same version", "", /is not activated, because .*accounts.held/],
+  ["a higher version", "version: 2, migrate() {}", /leaves out the column accounts.held/],
+])("a bundle with %s is refused until it has its migration", async (_, more, reason) => {
+  const project = new Project();
+  const notices: string[] = [];
+  const run = async (out: string, text: string) => {
+    const { bundle, machine } = await project.write({ "src/machine.ts": text }).buildQuickly(out);
+    const replica = await startReplica(machine, {
+      bundle,
+      data: project.path("data"),
+      onNotice: ({ message }) => void notices.push(message),
+    });
+    onTestFinished(() => replica.stop());
+    return replica.commands["free"]?.().finally(() => replica.stop());
+  };
+  const columns = "balance DEFAULT 5, held DEFAULT 1";
+  expect(await run("a", source("balance DEFAULT 5"))).toBe(5);
+  // The second start is no longer the first with this bundle.
+  for (const out of ["b", "c"]) expect(await run(out, source(columns, more))).toBe(5);
+  expect(notices.join()).toMatch(reason);
+  const migrate = 'version: 2, migrate: (db) => void db.exec("ALTER TABLE accounts ADD held DEFAULT 1")';
+  expect(await run("d", source(columns, migrate))).toBe(4);
+});
