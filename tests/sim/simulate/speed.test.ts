@@ -29,7 +29,13 @@ async function searchAt(msPerCommand: number, options: object) {
       },
     },
   });
-  const summary = await simulate(machine, { ...BRIEF, generate: { add: (random) => random.below(100) }, ...options });
+  const harmlessReads = ["calls in the module", "inputs in the module"];
+  const summary = await simulate(machine, {
+    ...BRIEF,
+    harmlessReads,
+    generate: { add: (random) => random.below(100) },
+    ...options,
+  });
   return { ...summary, calls, inputs };
 }
 

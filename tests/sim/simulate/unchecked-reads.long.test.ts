@@ -7,6 +7,7 @@ import { BRIEF, failureOf, keeper, none } from "./support.js";
 
 const OPTIONS = { ...BRIEF, generate: { keep: none } };
 const NAME = "Math.random() in flip";
+const SIDE = "side in the module";
 
 /** Each call reads, and only the first keeps something. */
 function stickyCoin(): () => boolean {
@@ -47,14 +48,14 @@ const CALLERS: Record<
 };
 
 it.each(Object.entries(CALLERS))("a read in %s warns until it is declared harmless", async (caller, run) => {
-  const { warnings } = await run(stickyCoin(), {});
+  const { warnings } = await run(stickyCoin(), { harmlessReads: [SIDE] });
   expect(warnings).toEqual([
     expect.stringMatching(/reads Math\.random\(\)\n {2}at .*unchecked-reads\.long\.test\.ts:\d+/),
   ]);
   expect(warnings[0]).toContain(`add to harmlessReads: "${NAME}"`);
   // Isolated members neither migrate nor run programs.
   expect(warnings[0]?.includes("give machineFile")).toBe(!/migrate|program/.test(caller));
-  expect((await run(stickyCoin(), { harmlessReads: [NAME] })).warnings).toEqual([]);
+  expect((await run(stickyCoin(), { harmlessReads: [NAME, SIDE] })).warnings).toEqual([]);
 });
 
 it("one warning names all reads that are not declared", async () => {
@@ -62,7 +63,7 @@ it("one warning names all reads that are not declared", async () => {
   const stamp = () => Date.now();
   const machine = keeper(() => void [flip(), stamp()]);
   const run = async (harmlessReads: string[]) => (await simulate(machine, { ...OPTIONS, harmlessReads })).warnings;
-  expect(await run([])).toEqual([expect.stringContaining(`harmlessReads: "${NAME}", "Date.now() in stamp"`)]);
+  expect(await run([SIDE])).toEqual([expect.stringContaining(`harmlessReads: "${NAME}", "Date.now() in stamp"`)]);
   expect(await run([NAME])).toEqual([expect.stringContaining('harmlessReads: "Date.now() in stamp"')]);
 });
 
@@ -76,7 +77,10 @@ it("the warning has each place that a name covers", async () => {
 it("a value that a module keeps only warns, and its setup runs once", async () => {
   const salts: number[] = [];
   const machine = keeper(() => (salts.length > 0 || salts.push(Math.random())) && salts[0]);
-  expect((await simulate(machine, OPTIONS)).warnings).toEqual([expect.stringContaining("give machineFile")]);
+  expect((await simulate(machine, OPTIONS)).warnings).toEqual([
+    expect.stringContaining("give machineFile"),
+    expect.stringContaining("salts in the module"),
+  ]);
   expect(salts).toHaveLength(1);
 });
 
