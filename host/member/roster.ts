@@ -52,6 +52,8 @@ interface Description<Program> {
   readonly identity?: bigint;
   /** The responder's initial members, until its log has a configuration. */
   readonly firstList?: FirstList | undefined;
+  /** Whether the responder takes part, and may elect a leader. A Raft message would not prove that: it may be old. */
+  readonly hasBegun?: boolean;
 }
 
 /** A host of groups in the place of a node. It has peers, but no log and no list of members of its own. */
@@ -124,6 +126,8 @@ export class Roster<Program> {
   #wake = new AbortController();
   /** Whether the log was empty at the start; undefined until {@link begin}. */
   #log: "empty" | "present" | undefined;
+  /** Whether a peer that confirmed this member has said that the cluster has begun. */
+  #hasMetCluster = false;
   /** The time since which a majority has confirmed this member. */
   #majoritySince: number | undefined;
   /** The messages of the notices so far. Each round finds their causes again. */
@@ -191,7 +195,11 @@ export class Roster<Program> {
     this.#wake = new AbortController();
     const callers =
       transport.isOpen || this.#caller === undefined || peers.includes(this.#caller) ? [] : [this.#caller];
-    const open = [...peers, ...callers].filter((peer) => !this.isSettled(peer));
+    // While this member waits for all, one that has confirmed it may meet them.
+    const isWaiting = !transport.isOpen && !this.#hasBegun;
+    const open = [...peers, ...callers].filter(
+      (peer) => !this.isSettled(peer) || (isWaiting && this.#confirmed.has(peer)),
+    );
     const known = await Promise.all(open.map((peer) => this.#confirm(peer)));
     // Only now, because a leader among them may have accepted this directory.
     const peer = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
@@ -259,10 +267,10 @@ export class Roster<Program> {
     return this.#log === "empty";
   }
 
-  /** Whether the cluster is known to have begun: this member has a log, joins, has met data, or is called by an admitted peer. */
+  /** Whether the cluster is known to have begun: this member has a log, joins, or has met data or an admitted peer. */
   get #hasBegun(): boolean {
-    const isCalled = this.#caller !== undefined && this.isSettled(this.#caller);
-    return !this.#isNew || this.#options.joins || (this.#context.record.facts.minLeaderIndex ?? 0) > 0 || isCalled;
+    const hasMetData = (this.#context.record.facts.minLeaderIndex ?? 0) > 0;
+    return !this.#isNew || this.#options.joins || hasMetData || this.#hasMetCluster;
   }
 
   /** The storage ids that this member sends to its peers. */
@@ -300,21 +308,22 @@ export class Roster<Program> {
 
   async #describe(theirs: Storages, from: NodeId): Promise<Description<Program>> {
     const node = this.#node;
-    const { record } = this.#context;
+    const { record, transport } = this.#context;
     const { hasIdentity, readmitsLearners, release } = this.#options;
     if (readmitsLearners === true && node !== undefined) await this.#readmit(node, from, theirs[from]);
     // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
     if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
     if (!this.#confirmed.has(from)) this.#wake.abort();
-    if (node === undefined) return { storages: this.#storages, release };
+    if (node === undefined) return { storages: this.#storages, release, hasBegun: transport.isOpen };
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
     const minLeaderIndex = members?.includes(from) === true ? record.facts.minLeaderIndex : undefined;
     const identity = this.#restore.identity();
     const firstList = running ? firstListOf(node) : undefined;
-    return { storages: this.#storages, release, members, minLeaderIndex, identity, firstList };
+    const hasBegun = transport.isOpen && lastIndex >= (record.facts.minLeaderIndex ?? 0);
+    return { storages: this.#storages, release, members, minLeaderIndex, identity, firstList, hasBegun };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
@@ -345,7 +354,9 @@ export class Roster<Program> {
     if (this.#isNew) await this.#requireIndex(response.minLeaderIndex ?? 0);
     else this.#hasListOf(peer, response);
     const isStored = await succeeds(this.#merge(response.storages, peer, true));
-    if (isStored && known !== undefined) this.#confirmed.add(peer);
+    if (!isStored || known === undefined) return known;
+    this.#confirmed.add(peer);
+    this.#hasMetCluster ||= response.hasBegun === true;
     return known;
   }
 

@@ -63,10 +63,19 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "member-waits-for-all-after-the-start",
-    rule: "An empty member needs only a majority once an admitted peer calls it.",
+    rule: "An empty member needs only a majority once it has met an admitted peer.",
     file: "host/member/roster.ts",
-    text: "> 0 || isCalled;",
-    instead: "> 0 || (isCalled && false);",
+    text: "response.hasBegun === true",
+    instead: "response.hasBegun === undefined",
+    tests: FIRST_START.tests,
+  },
+  {
+    name: "member-trusts-a-late-message",
+    rule: "A Raft message does not show that the cluster has begun: its sender may have lost its volume since.",
+    file: "host/member/roster.ts",
+    text: "|| hasMetData ||",
+    instead: "|| hasMetData || this.#caller !== undefined ||",
+    servers: true,
     tests: FIRST_START.tests,
   },
   {

@@ -47,14 +47,23 @@ it("the waiting members create the cluster when each is restarted without the mi
   expect(await cluster.settle(third.commands.add("a"))).toBe(1);
 });
 
-it("a majority without its volumes creates no second cluster, and the first one continues on them", async () => {
+it("a majority without its volumes creates no second cluster, even after late messages of the first", async () => {
   const cluster = new VirtualCluster(3);
+  const late: [to: number, bytes: Uint8Array][] = [];
+  cluster.drops = (_, to, bytes) => {
+    if (!isPacket(bytes)) late.push([to, bytes.slice()]);
+    return false;
+  };
   const replicas = await cluster.startAll(journal);
   await cluster.settle(replicas[0].commands.add("kept"));
   for (const replica of replicas) await cluster.settle(replica.stop());
   const volumes = new Map(cluster.disks);
   cluster.disks.clear();
   const empty = [await cluster.start(journal, 1), await cluster.start(journal, 2)];
+  for (const [to, bytes] of late.splice(0)) {
+    cluster.deliver(to, bytes);
+    await cluster.sleep(50);
+  }
   await cluster.sleep(LONG_MS);
   expect(empty.map(({ node }) => node.term)).toEqual([0, 0]);
   for (const replica of empty) await cluster.settle(replica.stop());
