@@ -55,6 +55,8 @@ export class ServerWorld extends World implements ServerContext, Registry {
   readonly #touched = new Set<Addressee>();
   /** The leader of each term, by the cluster's identity and the term. */
   readonly #leaders = new Map<string, number>();
+  /** The highest commit index of each cluster, by its identity. */
+  readonly #commitIndexes = new Map<bigint, number>();
   readonly #lines: string[] = [];
   #editedList: EditedList | undefined;
   #clients = 0;
@@ -175,7 +177,10 @@ export class ServerWorld extends World implements ServerContext, Registry {
       if (corruption !== undefined) this.violate("convergence", `states differ: ${JSON.stringify(corruption)}`);
       if (endpoint?.server.node.isLeader !== true || identity === NO_IDENTITY) continue;
       const { commit, term } = endpoint.server.status;
-      this.#commits = Math.max(this.#commits, commit);
+      // A restore or a recovery gives a new identity, and lets the indexes jump.
+      const counted = this.#commitIndexes.get(identity) ?? commit;
+      this.#commits += Math.max(0, commit - counted);
+      this.#commitIndexes.set(identity, Math.max(counted, commit));
       const known = this.#leaders.get(`${identity} ${term}`);
       if (known === undefined) {
         this.#leaders.set(`${identity} ${term}`, id);
