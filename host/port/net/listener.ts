@@ -11,7 +11,7 @@ import { isInstance } from "../../base/realms.js";
 import { HttpError, type HttpErrorName } from "../../http/http-error.js";
 import type { HttpRequest, RequestHandler } from "../../http/message.js";
 import { errorResponse, sendResponse } from "../../http/response.js";
-import { checkBrackets, formatAddress, type SocketAddress } from "../../transport/address.js";
+import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { type Protocol, sniff } from "../../transport/sniff.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
 import { SYSTEM_RUNTIME } from "../runtime.js";
@@ -106,8 +106,6 @@ export class ClientListener {
    * @throws {ServiceError} that says what to do when the port is taken.
    */
   listen({ host, port }: SocketAddress): Promise<void> {
-    const problem = checkBrackets(host);
-    if (problem !== undefined) return Promise.reject(new ServiceError(problem));
     return new Promise((resolve, reject) => {
       const failed = (error: Error) => reject(listenError(formatAddress(host, port), error));
       this.#server.once("error", failed);

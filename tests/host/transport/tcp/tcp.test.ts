@@ -317,7 +317,7 @@ describe("start and stop", () => {
 
   it("names an address this machine does not have", async () => {
     // From a range set aside for documentation (RFC 5737), which no machine has.
-    const a = newNode(1, { host: "192.0.2.1" });
+    const a = newNode(1, { host: "192.0.2.1", insecure: true });
     await expect(a.transport.start(a.recorder)).rejects.toThrow(/192\.0\.2\.1:0: this machine has no such address/);
   });
 
