@@ -117,9 +117,9 @@ export class ConnectionLimiter {
    * @returns false if too many connections do
    */
   admitGrpc(socket: Socket): boolean {
-    if (this.#grpc >= this.most * GRPC_SHARE) return false;
     const slot = this.#slots.get(socket);
-    if (slot === undefined) return false;
+    if (slot?.hasGrpc === true) return true;
+    if (slot === undefined || this.#grpc >= this.most * GRPC_SHARE) return false;
     slot.hasGrpc = true;
     this.#grpc += 1;
     return true;

@@ -40,7 +40,7 @@ export type CallHandler = (request: Http2Request, response: Http2Response) => vo
 export interface Http2ServerOptions extends ClientResources {
   readonly timeouts: Timeouts;
   readonly onRequest: RequestHandler;
-  /** The handler of a connection's calls. Without one, they are plain requests. */
+  /** The handler of a connection's next call: its client may lose its rights. Without one, it is a plain request. */
   readonly callsOf: (socket: Socket) => CallHandler | undefined;
   /** Called when a handler has thrown. */
   readonly onError: (error: unknown) => void;
@@ -74,7 +74,7 @@ class Http2Connection {
   readonly #resetEarly = new Set<number>();
   #lastId = 0;
   #session: ServerHttp2Session | undefined;
-  #calls: CallHandler | undefined;
+  #hasGrpc = false;
   #cancelled = { count: 0, since: 0 };
   #idleTimer: NodeJS.Timeout | undefined;
   #isClosing = false;
@@ -138,9 +138,10 @@ class Http2Connection {
     const request = requestOf(stream, fields, socket, options);
     const response = new Http2Response(stream, request, options);
     if (fields["content-type"]?.startsWith("application/grpc") === true) {
-      this.#calls ??= options.callsOf(socket);
-      if (this.#calls !== undefined) {
-        this.#calls(request, response);
+      const onCall = options.callsOf(socket);
+      if (onCall !== undefined) {
+        this.#hasGrpc = true;
+        onCall(request, response);
         return;
       }
     }
@@ -169,8 +170,8 @@ class Http2Connection {
   /** Arranges for an idle connection to close, unless it is a gRPC client's: those keep theirs, even if unused. */
   #becameIdle(): void {
     if (this.#isClosing) this.#linger();
-    else if (this.#calls === undefined && !this.socket.destroyed) {
-      const closeIfIdle = () => this.#calls === undefined && this.isIdle && this.close();
+    else if (!this.#hasGrpc && !this.socket.destroyed) {
+      const closeIfIdle = () => !this.#hasGrpc && this.isIdle && this.close();
       this.#idleTimer = this.#idleTimer?.refresh() ?? setTimeout(closeIfIdle, this.options.timeouts.idle).unref();
     }
   }

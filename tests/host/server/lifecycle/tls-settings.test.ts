@@ -1,7 +1,9 @@
 /** Whom a server's HTTP port admits: with a secret, while TLS is being turned on, and with anonymous clients. */
 
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
+import { connect } from "node:http2";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CLIENT, makeCertificatesFrom } from "../../../../host/cli/certs/certs-directory.js";
@@ -84,6 +86,15 @@ test("beyond loopback, anonymous clients get in only while the cluster has users
   await operator("/v3/auth/user/grant", { user: "root", role: "root" });
   expect(await operator("/v3/auth/enable", {})).toBe(200);
   expect([await anonymous(), await anonymous("/v1/status", undefined, login)]).toEqual([401, 200]);
+  const session = connect(`https://127.0.0.1:${port}`, { ca });
+  onTestFinished(() => session.destroy());
+  const grpcCall = async () => {
+    const fields = { ":method": "POST", ":path": "/etcdserverpb.KV/Range", "content-type": "application/grpc" };
+    // One message, with the key "a".
+    const stream = session.request(fields).end(Uint8Array.of(0, 0, 0, 0, 3, 10, 1, 97));
+    return (await once(stream.resume(), "response"))[0][":status"];
+  };
+  expect(await grpcCall()).toBe(200);
   expect(await operator("/v3/auth/disable", {})).toBe(200);
-  expect(await anonymous()).toBe(401);
+  expect([await anonymous(), await grpcCall()]).toEqual([401, 401]);
 });
