@@ -5,6 +5,7 @@ import { hasLog, type NodeRecord, type NodeStart, readTextIfThere } from "../../
 import { type MemberFacts, parseFacts, ROSTER_FILE } from "../../member/directory/record.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { parseAddress } from "../../transport/address.js";
+import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
 import { asksForTls, type NodeTlsFlags } from "../flags/tls-flags.js";
@@ -41,12 +42,13 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
   const store = storeBytes ?? before?.storeBytes;
   const probes = metrics === undefined ? said?.start?.metrics : undefined;
   const traces = otlp === undefined ? said?.start?.otlp : undefined;
-  const { insecure = said?.start?.insecure } = flags;
+  const tls = tlsAgain(flags, said?.start?.tls);
+  const insecure = flags.insecure ?? consentAgain({ ...flags, ...tls }, said?.start);
   return {
     id: id ?? said?.id ?? 0,
     cluster: cluster ?? BigInt(said?.cluster ?? 0),
     transport: transport ?? said?.transport ?? "tcp",
-    ...tlsAgain(flags, said?.start?.tls),
+    ...tls,
     ...(insecure === undefined ? {} : { insecure }),
     ...(datagram === undefined ? {} : { maxDatagram: datagram }),
     ...(store === undefined ? {} : { storeBytes: store }),
@@ -73,6 +75,13 @@ function tlsAgain(flags: IdentityFlags, before: NodeStart["tls"]): NodeTlsFlags 
   if (before.secret === undefined) return { ca: before.ca, cert, key, ...common };
   if (before.secret.file !== undefined) return { secretFile: before.secret.file, ...common };
   throw new UsageError(`the node in ${flags.data} uses a secret: set ${SECRET_VARIABLE} again, or give --secret-file`);
+}
+
+/** The last start's --insecure. It ends with the move to TLS, or it would go on to admit anonymous clients. */
+function consentAgain(flags: NodeTlsFlags, before: NodeStart | undefined): boolean | undefined {
+  const wasRequired = tlsPolicyOf(before?.tls, before?.tls?.mode).isRequired;
+  const isRequired = asksForTls(flags) && (flags.tlsMode ?? "require") === "require";
+  return isRequired && !wasRequired ? undefined : before?.insecure;
 }
 
 function ratioOf(otlpRatio: number | undefined): Pick<TracingFlags, "otlpRatio"> {

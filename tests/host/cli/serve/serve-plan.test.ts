@@ -5,12 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { formatMember } from "../../../../host/cli/flags/flags.js";
-import { identify, planStart } from "../../../../host/cli/serve/restart.js";
+import { type IdentityFlags, identify, planStart } from "../../../../host/cli/serve/restart.js";
 import { planServe } from "../../../../host/cli/serve/serve-plan.js";
 import {
   checkDirectory,
   isNodeRecordLost,
   type NodeRecord,
+  type NodeStart,
   readNodeRecord,
   writeNodeRecord,
 } from "../../../../host/member/directory/node-record.js";
@@ -175,6 +176,19 @@ describe("a node that has run before", () => {
     const open = { ...said, start: { ...start, insecure: true } };
     expect(identify({ data: "d" }, open)).toMatchObject({ insecure: true });
     expect(identify({ data: "d", insecure: false }, open)).toMatchObject({ insecure: false });
+  });
+
+  test("loses that consent at the start that first requires TLS", () => {
+    const tls = { ca: "/ca.pem", cert: "/4.pem", key: "/4-key.pem", anonymousClients: true };
+    const consentOf = (flags: Partial<IdentityFlags>, before?: NodeStart["tls"]) =>
+      identify({ data: "d", ...flags }, { ...said, start: { ...start, insecure: true, tls: before } }).insecure;
+    expect(consentOf({ certs: "certs" })).toBeUndefined();
+    expect(consentOf({ tlsMode: "require" }, { ...tls, mode: "dial" })).toBeUndefined();
+    expect(consentOf({ certs: "certs", tlsMode: "accept" })).toBe(true);
+    expect(consentOf({}, { ...tls, mode: "dial" })).toBe(true);
+    // Given together with TLS, it is meant for the anonymous clients.
+    expect(consentOf({ certs: "certs", insecure: true })).toBe(true);
+    expect(consentOf({}, tls)).toBe(true);
   });
 
   test("is started as the last time, or at other addresses", () => {
