@@ -128,7 +128,7 @@ export function resolveUdpOptions({
   insecure,
   identity,
   onNotice: _onNotice,
-  unsealedToo: _unsealedToo,
+  unsealedToo = false,
   machine: _machine,
   wasmMachine: _wasmMachine,
   ...given
@@ -166,6 +166,8 @@ export function resolveUdpOptions({
   if (keys !== undefined && !Array.isArray(keys?.current)) {
     throw new TransportError(`keys is ${kindOfSecret(keys)}: give new KeyFile(...), with the name of the file`);
   }
+  if (typeof unsealedToo !== "boolean")
+    throw new TransportError(`unsealedToo is ${kindOfSecret(unsealedToo)}: give true or false`);
   const remedy = "give the cluster's key with keys, keyFile or --datagram-key";
   expectProtected(options, { isProtected: keys !== undefined, insecure, remedy });
   if (

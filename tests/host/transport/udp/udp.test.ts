@@ -248,7 +248,9 @@ it("listens beyond loopback only with a key, or with consent", () => {
   const make = (options: Partial<UdpTransportOptions>) => () => new TestNode(1, { host: "0.0.0.0", ...options });
   expect(make({})).toThrow(/open to the network.*keys, keyFile or --datagram-key.*insecure: true/);
   expect(make({ unsealedToo: true })).toThrow(TransportError);
-  expect(make({ keys: { current: [clusterKey(new Uint8Array(32))] } })).not.toThrow();
+  const keys = { current: [clusterKey(new Uint8Array(32))] };
+  expect(make({ keys })).not.toThrow();
+  expect(make({ keys, unsealedToo: "false" as unknown as boolean })).toThrow(/unsealedToo is .*: give true or false/);
   expect(make({ insecure: true })).not.toThrow();
 });
 
