@@ -156,8 +156,9 @@ describe("a verdict without a majority", () => {
     const cluster = await new Cluster(notes, "abc").run();
     await cluster.diverge("tell");
     expect(cluster.told).toContain("no majority agrees, so of these only node 1 may serve");
-    await cluster.stop(1);
+    await cluster.stop(1, 2, 3);
     await cluster.run([3, 2]);
+    await cluster.sleep(3000);
     await cluster.compare();
     expect(await cluster.answers()).toBe("- -");
     const { term } = cluster.leading.node;
