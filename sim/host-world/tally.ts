@@ -108,6 +108,7 @@ const REPLICA_PROBES: readonly string[] = [
   "roll-outs overtaken",
   "wrong previous versions healed",
   "splits mended",
+  "upgrades of members that differ",
   "lasting causes removed: a setting",
   "lasting causes removed: a bundle",
   "notice: snapshot-damaged",

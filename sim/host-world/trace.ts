@@ -87,6 +87,7 @@ const settingsSchema = v.object({
     v.object({
       isDurable: v.boolean(),
       isSqlite: v.exactOptional(v.boolean()),
+      isImported: v.exactOptional(v.boolean()),
       isAimed: v.exactOptional(v.boolean()),
       isApplication: v.exactOptional(v.boolean()),
       keyBytes: v.exactOptional(positive),

@@ -37,7 +37,7 @@ import {
 import type { Limit, Oracle, View } from "./oracle.js";
 import type { PinChecker } from "./pins.js";
 import { mayLoseWrites } from "./settings.js";
-import { readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
+import { createImport, readLedger, type SqliteDriver, schemasOf, sqliteLedger } from "./sqlite-ledger.js";
 import { type StepListener, Steps } from "./steps.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 import { watchVerdicts } from "./verdicts.js";
@@ -122,6 +122,8 @@ export class LedgerHost extends ReplicaHost {
   mayBeAhead = false;
   /** Whether the member's next process has a release of metalraft without the newest cluster version. */
   isEarlier = false;
+  /** Whether the member's first process finds a database in its directory. */
+  imports = false;
   /** The program for the member's next start. */
   code: LedgerCode = { version: 1 };
   running = this.code;
@@ -303,6 +305,8 @@ export class LedgerHost extends ReplicaHost {
     const parts = this.#parts;
     if (driver !== undefined)
       Object.assign(parts, { schemas: await realWork.track(schemasOf(this.#machine as Machine)) });
+    if (driver !== undefined && this.imports) createImport(driver, this.directory.open(), this.#machine as Machine);
+    this.imports = false;
     if (this.tool === undefined) return;
     await this.tool(process);
     if (process.alive) this.tool = undefined;
@@ -382,6 +386,11 @@ export class LedgerHost extends ReplicaHost {
       this.end("kill");
       this.#emptyStore();
       return expect("stores ahead of their log refused");
+    }
+    if (message.includes("the cluster was created without it")) {
+      this.end("kill");
+      this.#emptyStore();
+      return expect("imports that miss the founding");
     }
     const isChanged = cause instanceof ChangedOutcomeError;
     if (this.edit?.mayReplay === true && isChanged) return expect("edited replays stopped");

@@ -68,7 +68,14 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       (process) => this.#programOf(process),
       script,
     );
-    const { bundles, hasCarelessCaller = false, isApplication, isDurable, startsEarlier = false } = settings.replicas;
+    const {
+      bundles,
+      hasCarelessCaller = false,
+      isApplication,
+      isDurable,
+      isImported = false,
+      startsEarlier = false,
+    } = settings.replicas;
     this.canWait = isDurable && this.driver === undefined;
     this.code = { version: 1, style: bundles === "founded" ? 1 : undefined };
     this.activeCode = this.code;
@@ -78,7 +85,13 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     this.traits = { hasCallers: hasCarelessCaller, hasDigest, startsEarlier, storeMs, stride, timerMs };
     const listed = this.hosts.map(memberOf);
     for (const host of this.hosts)
-      Object.assign(host, { code: this.code, hasJoined: true, isEarlier: startsEarlier, listed });
+      Object.assign(host, {
+        code: this.code,
+        hasJoined: true,
+        isEarlier: startsEarlier,
+        imports: isImported && host.id === 1,
+        listed,
+      });
   }
 
   override get members(): readonly LedgerHost[] {

@@ -16,7 +16,7 @@ import { removeLastingCause } from "./tasks/lasting-causes.js";
 import { upgradeLibrary } from "./tasks/library-upgrades.js";
 import { CHANGES, Members } from "./tasks/members.js";
 import { migrate } from "./tasks/migrations.js";
-import { damageSnapshot, emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
+import { damageDatabase, damageSnapshot, emptyVolume, mixUp, move, stepClock } from "./tasks/mishaps.js";
 import { FatalCommands } from "./tasks/skips.js";
 import { split } from "./tasks/splits.js";
 import { slowDown, stallLeaders } from "./tasks/stalls.js";
@@ -119,7 +119,7 @@ export class LedgerOperator extends ReplicaOperator {
     const { world } = this;
     while (isServing() && world.members.some(({ isEarlier }) => isEarlier)) {
       await world.sleep(1 + world.random.below(UPGRADE_MS));
-      if (isServing()) this.#run("an upgrade of metalraft", ["program"], upgradeLibrary);
+      if (isServing()) this.#run("an upgrade of metalraft", ["program", "state"], upgradeLibrary);
     }
   }
 
@@ -170,6 +170,8 @@ export class LedgerOperator extends ReplicaOperator {
         await this.#settled(task);
         // A task must leave behind all that a start from the older snapshot needs.
         if (!this.hasOverlap && random.oneIn(3)) await damageSnapshot(task).then(() => this.#settled(task));
+        if (this.world.driver && !this.hasOverlap && random.oneIn(3))
+          await damageDatabase(task).then(() => this.#settled(task));
       };
       await (isAimed ? aims.repeat(run) : run());
     });

@@ -4,7 +4,7 @@ import { ClusterVersion } from "../../../host/replica/state/cluster-version.js";
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
 import type { World } from "../kernel/world.js";
 import { REFUSE } from "./machine.js";
-import { readStamp, uuidOf } from "./sqlite-ledger.js";
+import { isImported, readStamp, uuidOf } from "./sqlite-ledger.js";
 
 export interface PinnedMember {
   readonly id: number;
@@ -36,6 +36,7 @@ export class PinChecker {
     if (isPinned && member.isInCluster && (member.offers ?? ClusterVersion.PINNED) < ClusterVersion.PINNED)
       violate("meets rules that its release lacks");
     if (!isPinned && index > (member.restoredIndex ?? index)) violate("runs a restored cluster by the backup's rules");
+    if (db !== undefined && isImported(db)) this.world.probe("imports served");
     const stamp = db === undefined ? undefined : readStamp(db, index);
     const hasThrownHalfway = command.name === REFUSE && "error" in outcome && "by" in Object(outcome.error);
     if (db !== undefined && hasThrownHalfway) {

@@ -9,6 +9,8 @@ export interface ReplicaScenario {
   /** Whether the ledger has a store of its own. */
   readonly isDurable: boolean;
   readonly isSqlite?: boolean;
+  /** Whether the first member brings a SQLite database. */
+  readonly isImported?: boolean;
   /** Whether each task is repeated with a disturbance at one of its steps (aims.ts). */
   readonly isAimed?: boolean;
   /** Whether the ledger has a timer, an outbox, live queries, calls with keys, and a client over HTTP. */
@@ -108,6 +110,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
       // Backups take snapshots, so the other runs have the long replays.
       hasVariedClients: random.oneIn(2),
       startsEarlier: random.oneIn(isSqlite ? 2 : 6),
+      isImported: isSqlite && random.oneIn(3),
       ...(bundles && { bundles }),
     },
   };

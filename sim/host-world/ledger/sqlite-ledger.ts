@@ -1,15 +1,16 @@
-/** The ledger in SQLite, with `migrations` and `strict`. Its file is a real one, so it meets no power failures. */
+/** The ledger in SQLite, with `migrations`. Its file is a real one, so it meets no power failures. */
 
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { defineDurableMachine } from "../../../host/machine/durable.js";
 import type { CommandContext, Machine } from "../../../host/machine/machine.js";
-import { type SqliteDatabase, sqliteStore } from "../../../host/machine/sqlite/store.js";
+import { FILE, type SqliteDatabase, sqliteStore } from "../../../host/machine/sqlite/store.js";
 import { ExpectedSchemas } from "../../../host/replica/upgrades/expected-schemas.js";
 import { baseOf, emptyLedger, handlersOf, type Ledger, type LedgerProgram, withoutSources } from "./machine.js";
 
 interface Database extends SqliteDatabase {
   prepare(sql: string): { get(...parameters: unknown[]): unknown; run(...parameters: unknown[]): unknown };
+  function(name: string, options: object, run: () => unknown): unknown;
 }
 export type SqliteDriver = new (file: string) => Database;
 type Handler = (ledger: Ledger, ...rest: never[]) => unknown;
@@ -79,7 +80,8 @@ export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Mach
   const machine = defineDurableMachine({
     ...baseOf(program, (earlier) => sqliteLedger(earlier, Driver)),
     ...sqliteStore((file) => new Driver(file)),
-    strict: true,
+    // Only without `strict` does an upgrade of metalraft bring a new digest.
+    strict: !program.startsEarlier,
     migrations: [`${tables}; ${draw}`, ...Array.from({ length: program.version - 1 }, step)],
     commands: withoutSources(onDatabase(commands, true)),
     queries: onDatabase(queries, false),
@@ -97,6 +99,27 @@ export function sqliteLedger(program: LedgerProgram, Driver: SqliteDriver): Mach
     return migrated;
   };
   return { ...machine, migrate };
+}
+
+/** Creates the database that a member imports. */
+export function createImport(Driver: SqliteDriver, directory: string, machine: Machine): void {
+  const db = new Driver(join(directory, FILE));
+  db.exec(`BEGIN; ${machine.migrations?.[0]?.sql}; UPDATE ledger SET token = 'imported'; COMMIT`);
+  db.close();
+}
+
+export function isImported(db: unknown): boolean {
+  return (db as Database).prepare("SELECT 1 FROM ledger WHERE token = 'imported'").get() !== undefined;
+}
+
+/** Gives each row a wrong entry in an index of a stopped member. Returns whether there is a row. */
+export function damageIndex(Driver: SqliteDriver, directory: string): boolean {
+  const db = new Driver(join(directory, FILE));
+  db.function("date", { deterministic: true, varargs: true }, () => "damaged");
+  db.exec("REINDEX by_day");
+  const hasRow = db.prepare("SELECT 1 FROM stamps").get() !== undefined;
+  db.close();
+  return hasRow;
 }
 
 export function schemasOf(machine: Machine): Promise<ExpectedSchemas> {

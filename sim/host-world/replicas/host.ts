@@ -226,6 +226,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
   #withSimulatedStore(machine: Machine, process: Process, watcher: ProcessWatcher | undefined): Machine {
     const { realWork } = this.world;
     const { incarnation } = process;
+    const { initialColumns } = machine;
     const wrap = (store: StateStore) => {
       if (store.durability !== undefined)
         process.store = new SimulatedStore(store, store.durability, {
@@ -239,6 +240,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     };
     return {
       ...machine,
+      ...(initialColumns && { initialColumns: (...given) => realWork.track(initialColumns(...given)) }),
       openStore: (environment) => realWork.track(Promise.resolve(machine.openStore(environment)).then(wrap)),
     };
   }

@@ -70,6 +70,7 @@ describe("a world of replicas", () => {
     ["migration:10,kill", { bundles: "founded" }, ["migrations that pass on some members, or at a later attempt"]],
     ["disaster", {}, ["replicas recovered with a loss", "backups restored twice", "former replicas refused"]],
     ["kill,drop,partition", { startsEarlier: true }, ["upgrades of metalraft rolled back", "cluster versions raised"]],
+    ["kill", { startsEarlier: true }, ["upgrades of members that differ"]],
     ["move", {}, ["replicas moved", "clusters of replicas moved"]],
     ["mix-up", {}, ["mix-ups refused"]],
     ["split:10,kill,power,snapshot,drop", {}, ["split members stopped", "notice: resynced", "resyncs overruled"]],
@@ -92,6 +93,12 @@ describe("a world of replicas", () => {
     skip(...WITHOUT_SQLITE);
     const probes = ["runs of SQLite", "activations cancelled", "migrations on a copy", "notice: store-replaced"];
     await reach("migration:3,split:3,kill", { isDurable: true, isSqlite: true }, probes);
+  });
+
+  it("imports a database, and replaces a damaged index", async ({ skip }) => {
+    skip(...WITHOUT_SQLITE);
+    const scenario = { isDurable: true, isSqlite: true, isImported: true };
+    await reach("move:10,kill,delay", scenario, ["imports served", "damaged indexes replaced"]);
   });
 
   it("undoes a failed command in SQLite only from the switch on", async ({ skip }) => {

@@ -2,6 +2,8 @@
 
 import { NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
 import type { LedgerHost } from "../host.js";
+import { mend } from "./resyncs.js";
+import { drift } from "./splits.js";
 import type { Task } from "./task.js";
 
 /** The ms for which the cluster runs with both releases. */
@@ -18,6 +20,9 @@ export async function upgradeLibrary(task: Task): Promise<void> {
   const [first, ...others] = task.joined.filter(({ isEarlier }) => isEarlier);
   if (first === undefined) return;
   task.report("deploy", "the members get a later release of metalraft");
+  // No two members agree, so none may be shut out.
+  const differing = others.length > 0 && random.oneIn(2) ? task.joined : [];
+  if (differing.length > 0) await drift(task, differing, (at) => at + 1, false);
   await install(first, false);
   // Only a member that still has the earlier release makes that safe.
   if (others.some(({ state }) => state === "member") && !world.operator.hasOverlap && random.oneIn(2)) {
@@ -30,4 +35,10 @@ export async function upgradeLibrary(task: Task): Promise<void> {
     up?.operations["context"].interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION;
   await task.until("the cluster version to rise", () => world.members.every(hasSwitched));
   world.probe("cluster versions raised");
+  if (differing.length === 0) return;
+  await world.within(MIXED_MS, async () => world.leader()?.node.compareStates());
+  const outliers = differing.filter(({ up }) => up?.node.isCorrupt).length;
+  if (2 * outliers >= differing.length) world.violate("verdicts", `an upgrade shuts out ${outliers} members`);
+  await mend(task, { isSilent: () => true });
+  world.probe("upgrades of members that differ");
 }

@@ -6,6 +6,7 @@ import { MixUps, OTHER_ID, OTHER_MACHINE } from "../../disk/mix-ups.js";
 import { Mount } from "../../disk/mount.js";
 import { type LedgerHost, memberOf } from "../host.js";
 import { plainLedger } from "../machine.js";
+import { damageIndex } from "../sqlite-ledger.js";
 import { takeBackup } from "./disasters.js";
 import type { Task } from "./task.js";
 
@@ -64,6 +65,24 @@ export async function damageSnapshot(task: Task): Promise<void> {
     await file.sync();
     file.close();
   };
+}
+
+/** Restarts a member with a damaged index in its database, which it must replace before it serves. */
+export async function damageDatabase(task: Task): Promise<void> {
+  const { world } = task;
+  const [{ driver }, host] = [world, task.pickMember()];
+  if (driver === undefined || host.tool !== undefined) return;
+  const told = host.told.length;
+  let isDamaged = false;
+  host.end("kill");
+  host.tool = async () => {
+    isDamaged = damageIndex(driver, host.directory.open());
+    world.log(`an index of member ${host.id} is damaged`);
+  };
+  await task.until(`the start of member ${host.id}`, () => host.up !== undefined || host.state !== "member");
+  if (!isDamaged || host.up === undefined) return;
+  if (!host.told.includes("store-replaced", told)) world.violate("verdicts", `member ${host.id} keeps a damaged index`);
+  world.probe("damaged indexes replaced");
 }
 
 /** Stops a member, and gives its directory and its backup to other programs. */

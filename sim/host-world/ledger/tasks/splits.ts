@@ -11,22 +11,15 @@ const MAX_PAUSE_MS = 1000;
 const PATIENCE_MS = 3000;
 
 export async function split(task: Task): Promise<void> {
-  const { callers, random, world } = task;
+  const { random, world } = task;
   const { oracle } = world;
   const drifting = task.joined.filter(() => random.oneIn(2));
   const [changesOutcomes, isUpgraded, changesMind] = [random.oneIn(2), random.oneIn(3), random.oneIn(2)];
   if (task.joined.length < 2) return;
   if (drifting.length === 0) drifting.push(task.pickMember());
   task.report("split", `members ${drifting.map(({ id }) => id).join(", ")} compute other values`);
-  const first = oracle.lastIndex + 1;
   // Each member may compute a value of its own.
-  const lengthOf = (at: number) => SPLIT_LENGTH * (1 + (at % 2));
-  oracle.allow("drifting");
-  for (const [at, host] of drifting.entries()) host.drifts.push({ first, last: first + lengthOf(at), changesOutcomes });
-  await task.until("commands to run", async () => {
-    await callers.appendPlainly(task.pickMember());
-    return oracle.lastIndex > first + lengthOf(1);
-  });
+  const first = await drift(task, drifting, (at) => 1 + (at % 2), changesOutcomes);
   await world.sleep(random.below(MAX_PAUSE_MS));
   // Its replay has other outcomes than its first run, which may stop it at every start.
   const [unfit] = isUpgraded ? drifting : [];
@@ -42,6 +35,29 @@ export async function split(task: Task): Promise<void> {
   await mend(task, { unfit, isSilent: () => !changesOutcomes || hasSpread() || haveRestarted() });
   task.pickMember().end("kill");
   world.probe("splits mended");
+}
+
+/**
+ * Lets members compute other values for some commands.
+ * @param groupOf by position, a number from 1 on. Members with the same number stay equal
+ * @returns the index of the first such command
+ */
+export async function drift(
+  task: Task,
+  hosts: readonly LedgerHost[],
+  groupOf: (at: number) => number,
+  changesOutcomes: boolean,
+): Promise<number> {
+  const { oracle } = task.world;
+  const first = oracle.lastIndex + 1;
+  const ends = hosts.map((_, at) => first + SPLIT_LENGTH * groupOf(at));
+  oracle.allow("drifting");
+  for (const [at, host] of hosts.entries()) host.drifts.push({ first, last: ends[at] as number, changesOutcomes });
+  await task.until("commands to run", async () => {
+    await task.callers.appendPlainly(task.pickMember());
+    return oracle.lastIndex > Math.max(first + 2 * SPLIT_LENGTH, ...ends);
+  });
+  return first;
 }
 
 /** Picks the source of a first resync, and among the other members that of a second one. */
