@@ -183,9 +183,10 @@ export class BadRelease {
     const served = new Set<LedgerHost>();
     await this.task.until("the members to serve calls", async () => {
       await prepare?.();
-      const host = hosts().find((each) => !served.has(each));
       // Members that differ are not ready until their resync.
-      if (host === undefined || (world.oracle.state === "disputed" && prepare !== undefined)) return true;
+      const isDisputed = world.oracle.state === "disputed";
+      const host = hosts().find((each) => !served.has(each) && !(isDisputed && each.up?.node.isCorrupt));
+      if (host === undefined || (isDisputed && prepare !== undefined)) return true;
       const endings = [await callers.appendPlainly(host), await callers.read(host)];
       const isRight = ["append", "items"].every((name, at) => expected(name).includes(endings[at] as string));
       if (isRight && host.up?.isReady) served.add(host);
