@@ -188,7 +188,8 @@ export class Resync implements PeerSubscriber {
    */
   async #noteOverwrite(index: number): Promise<void> {
     const { id, interpreter, phases, record, runtime } = this.context;
-    // Its own snapshots lie within its log, and a new member has nothing to lose.
+    // A start loads the member's own snapshot, and a new member has nothing to lose.
+    if (!phases.hasReached("loaded")) return;
     if (index <= phases.logEnd || Math.max(phases.logEnd, interpreter.heldIndex) === 0) return;
     const { number, unsaved } = this.order;
     const overwritten = { index, time: runtime.timeOfDay(), afterResync: unsaved.includes(id) ? number - 1 : number };

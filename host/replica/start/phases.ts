@@ -68,10 +68,9 @@ export class StartPhases {
     return this.context.interpreter.heldIndex < this.#lastCommand && !this.hasReached("checking");
   }
 
-  /** The end of the log that this run has found on the disk. Use it only once the node has read its disk. */
+  /** The end of the log that this run has found on the disk. It is 0 until the node has read its disk. */
   get logEnd(): number {
-    this.#logEnd ??= this.context.node.status.lastIndex;
-    return this.#logEnd;
+    return this.#logEnd ?? this.context.node.status.lastIndex;
   }
 
   hasReached(phase: Phase): boolean {

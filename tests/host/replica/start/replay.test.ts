@@ -136,3 +136,14 @@ it("a local query does not run the code of previous on a store that is already m
   await cluster.start(active, 2);
   expect(await cluster.settle(Promise.resolve(code))).toBe(2);
 });
+
+it("a member that starts from its snapshot knows where its log ends, and has overwritten nothing", async () => {
+  const cluster = new Deployment(1);
+  const first = await cluster.start(journal, 1);
+  await cluster.settle(first.node.snapshot());
+  const { snapshotIndex } = first.node.status;
+  await cluster.stop(1);
+  const { operations } = (await cluster.start(journal, 1)) as unknown as RunningReplica;
+  expect(operations["context"].phases.logEnd).toBeGreaterThanOrEqual(snapshotIndex);
+  expect(operations.parts.record.facts.overwritten).toBeUndefined();
+});
