@@ -110,7 +110,6 @@ test("no command reads a file in another way", () => {
       "host/cli/machine/deploy.ts",
       "host/cli/machine/earlier.ts",
       "host/cli/machine/machine.ts",
-      "host/cli/machine/main-fixes.ts",
       "host/cli/machine/overview.ts",
       "host/cli/machine/project-directory.ts",
       "host/cli/machine/project.ts",
