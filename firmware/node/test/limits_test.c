@@ -114,7 +114,7 @@ static void old_partition(void) {
 }
 
 /*
- * 1.1.0 wrote this flash as a cluster of one, until it stopped with a full log. The path is from the repository's root.
+ * A cluster of one wrote this small flash, until it stopped with a full log. The path is from the repository's root.
  */
 static void released_partition(void) {
   FILE *file = fopen("tests/firmware/small-log-1.1.0.flash", "rb");
@@ -253,7 +253,7 @@ const story stories[] = {
     {"keep a full store with the longest writes in the smallest partition", smallest_partition},
     {"keep a large machine in the smallest partition with slots", smallest_with_slots},
     {"go on with a smaller log that is stored and full", old_partition},
-    {"open the small log with which 1.1.0 has stopped", released_partition},
+    {"open a stored log that is small and full", released_partition},
     {"join after 600 commands", join_late},
     {"join a log that is longer than their partition", join_without_members},
     {"keep the largest snapshot", largest_snapshot},

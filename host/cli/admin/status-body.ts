@@ -1,4 +1,4 @@
-/** The response to `GET /v1/status`, as `status`, `rollout` and `resync` read it. Earlier releases lack some fields. */
+/** The response to `GET /v1/status`, as `status`, `rollout` and `resync` read it. Boards lack some fields. */
 
 import * as v from "#included/valibot";
 import { count, raftStatusEntries } from "../../server/cluster/cluster-body.js";

@@ -131,7 +131,7 @@ export class EditedList {
   }
 }
 
-/** Removes a node's recorded identity, as in release 0.1.0, so that its first connections have none. */
+/** Removes a node's recorded identity, as below cluster version 4, so that its first connections have none. */
 async function forgetIdentity({ fileSystem }: ServerProcess): Promise<void> {
   const record = readNodeRecord(VOLUME_PATH, fileSystem);
   if (record !== undefined) await writeNodeRecord(VOLUME_PATH, { ...record, identity: undefined }, fileSystem);

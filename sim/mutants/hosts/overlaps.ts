@@ -104,7 +104,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
     rule: "A member records a failed migration also if it has restarted since its rehearsal.",
     text: "this.#hasPassedBefore(index) && !this.rehearsals",
     instead: "!this.rehearsals",
-    title: "that release 1.0.0 has left",
+    title: "that was left in a failing migration",
   },
   {
     ...REHEARSALS,

@@ -17,7 +17,7 @@ export const MIGRATIONS_TABLE = "metalraft_migrations";
 /** The columns of the table of migrations. With rowids, an insertion would change `last_insert_rowid()`. */
 const LAYOUT = "(version INTEGER PRIMARY KEY, digest TEXT NOT NULL) WITHOUT ROWID";
 const MAX_QUOTED_LENGTH = 60;
-const BOOTSTRAP_HINT = "metalraft 1.0.0 has begun this cluster, so upgrade all members, and empty their directories";
+const BOOTSTRAP_HINT = "this log runs its first scripts as one, so start all members with empty directories";
 /** Matches SQL whose result may depend on foreign keys. An imported database may have keys that no script creates. */
 const MAY_INTERACT = /\b(REFERENCES|PRAGMA|DELETE|UPDATE|REPLACE)\b/i;
 

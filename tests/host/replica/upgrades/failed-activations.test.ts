@@ -104,7 +104,7 @@ it.each([
   expect(await reported()).toEqual([expected.version, expected.version, expected.bundle, expected.version === 2]);
 });
 
-it("a cluster comes back that release 1.0.0 has left in a failing migration", async () => {
+it("a cluster comes back that was left in a failing migration without a record of it", async () => {
   const cluster = await found();
   cluster.onMigrate = never;
   await cluster.deploy();
