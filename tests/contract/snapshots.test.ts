@@ -66,6 +66,18 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     return w.node(3).counts.chunksWritten;
   }
 
+  it("the reply to a chunk counts as contact, however late it is", () => {
+    const w = sending(leaderAhead());
+    w.deliver(1, 3);
+    for (let ms = 0; ms < 5 * CAPACITY.electionTimeout; ms += CAPACITY.heartbeat) {
+      w.heartbeat(1);
+      w.deliverAmong(1, 2);
+    }
+    expect(w.transfer(1, 3)).toBe("OUT_OF_CONTACT");
+    w.deliver(3, 1);
+    expect(w.transfer(1, 3)).toBe("OK");
+  });
+
   it("a follower whose entries are compacted is sent the snapshot, and then the entries after it", () => {
     const w = leaderAhead();
     w.commit(1, "behind");
