@@ -116,6 +116,8 @@ export class Roster<Program> {
   readonly #confirmed = new Set<NodeId>();
   /** The members that keep no storage ids. They count as confirmed, until a request shows that they have been upgraded. */
   readonly #mute = new Set<NodeId>();
+  /** The peers that have had another first list. Their requests cause none in return, or the two would never pause. */
+  readonly #differing = new Set<NodeId>();
   /** For each peer, the controller that aborts the request in flight to it. */
   readonly #asking = new Map<NodeId, AbortController>();
   /** The latest sender of a Raft message. If this member does not know it, it has no configuration or an outdated one, and the sender decides. */
@@ -314,7 +316,7 @@ export class Roster<Program> {
     // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
     if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
-    if (!this.#confirmed.has(from)) this.#wake.abort();
+    if (!this.#confirmed.has(from) && !this.#differing.has(from)) this.#wake.abort();
     if (node === undefined) return { storages: this.#storages, release, hasBegun: transport.isOpen };
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
@@ -387,6 +389,7 @@ export class Roster<Program> {
       this.#admission.refuse();
       throw new RangeError(message);
     }
+    this.#differing.add(peer);
     this.#report({ kind: "members-differ", message });
     return false;
   }

@@ -87,6 +87,14 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     ...FIRST_START,
   },
   {
+    name: "member-answers-another-list-at-once",
+    rule: "Members with different lists pause between their questions.",
+    file: "host/member/roster.ts",
+    text: " && !this.#differing.has(from)",
+    instead: "",
+    tests: FIRST_START.tests,
+  },
+  {
     name: "member-ignores-a-witness-in-the-list",
     rule: "First lists are compared with their roles.",
     file: "host/member/first-list.ts",

@@ -90,7 +90,13 @@ it("new members with different lists wait for each other, until the wrong list i
   const cluster = new VirtualCluster(3);
   const [one] = [await cluster.start(journal, 1), await cluster.start(journal, 2, listOf(1, 2))];
   const three = await cluster.start(journal, 3);
+  let messages = 0;
+  cluster.drops = () => {
+    messages++;
+    return false;
+  };
   await cluster.sleep(LONG_MS);
+  expect(messages, "their questions do not wake each other").toBeLessThan(LONG_MS / 5);
   expect([one.node.term, three.node.term]).toEqual([0, 0]);
   expect(noticesOf(cluster, "member 2 lists the members 1, 2, but member 1 lists 1, 2, 3")).toHaveLength(1);
   await cluster.settle(cluster.member(2).stop());
