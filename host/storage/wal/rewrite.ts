@@ -40,9 +40,13 @@ export class Rewrite {
   }
 
   /** Writes the new segments durably. The old ones are still the log. */
-  async write(base: LogBase, entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+  async write(
+    base: LogBase & Partial<Pick<LogState, "known">>,
+    entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  ): Promise<void> {
     const state = this.#state;
-    state.setHardState(base.term, base.vote);
+    // A log without a hard state stays so, because the header of the writer's next segment must continue these.
+    if (base.known !== false) state.setHardState(base.term, base.vote);
     state.compact(base.compacted);
     const batch = new Batch();
     let last = state.last;
