@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { concat } from "../../../host/base/bytes.js";
 import { EntryKind } from "../../../host/core/abi.js";
 import { RecordKind } from "../../../host/groups/wal/format.js";
+import { PartialLog } from "../../../host/groups/wal/partial-log.js";
 import { drawFrom } from "../storage/faulty-disk.js";
 import { cutUp, entry, OldSegment, seeds, tally, words } from "../storage/old-segment.js";
 import { GroupCluster, putFile } from "./group-hosts.js";
@@ -118,6 +119,16 @@ test("records that a majority has lost and nothing explains may hold a commit of
   await cluster.startAll();
   await expectWhole(4);
   await soon(() => /entries from 3 on/.test(cluster.told("entries-lost", 3).join()));
+});
+
+test("a record, which states no link, continues the one before it in a damaged log", () => {
+  const log = new PartialLog(1);
+  for (const term of [1, 2]) {
+    const chunks = [{ first: term, last: term, term, bytes: new Uint8Array(8) }];
+    log.take({ group: 1, size: 8, type: "append", chunks, isSealed: false }, term);
+  }
+  const found = [...log.chunks((run) => [{ ...run, bytes: undefined }])];
+  expect(found.at(-1)).toMatchObject({ first: 2, term: 2, parent: 1 });
 });
 
 const count = tally();
