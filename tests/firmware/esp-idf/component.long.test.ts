@@ -47,9 +47,9 @@ test.skipIf(rootOf("WAMR") === undefined)(
     );
     expect(JSON.parse(build("kinds.ts", "--component c --engine wamr --json"))).toMatchObject({
       engine: "wamr",
-      unfitChips: ["ESP32"],
+      unfitChips: ["ESP32", "ESP32-C3"],
       warnings: [
-        "the engine WAMR does not fit ESP32: use --engine hybrid for those chips, or choose WAMR's classic interpreter in menuconfig",
+        "the engine WAMR does not fit ESP32, ESP32-C3: use --engine hybrid for those chips, or choose WAMR's classic interpreter in menuconfig",
       ],
     });
     expect(dependencies()).toEqual(["idf", "espressif/wasm-micro-runtime"]);

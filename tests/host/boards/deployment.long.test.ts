@@ -59,7 +59,7 @@ it("refuses a file without a key", async () => {
 });
 
 it("starts no member beyond loopback without a key, and writes nothing", async () => {
-  const options = { id: 1, listen: "0.0.0.0:0", data: temporaryDirectory() };
+  const options = { id: 1, listen: "0.0.0.0:7001", data: temporaryDirectory() };
   await expect(startBoardMember(wasmMachine(first as Uint8Array), options)).rejects.toThrow(/keyFile.*insecure/);
   expect(readdirSync(options.data)).toEqual([]);
 });
