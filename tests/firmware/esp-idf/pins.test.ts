@@ -127,7 +127,8 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
 
   it("keep sixteen bindings with calls of 63 bytes, on a chip with so many pins", async () => {
     const chip = { IDF_TARGET_ESP32C3: "n", IDF_TARGET_ESP32S3: "y", METALRAFT_LED_PIN: "21" };
-    buildOnFakes(join(dir, "s3"), { ...chip, METALRAFT_MACHINE_FILE: `"${join(dir, "1.wasm")}"` }, "example");
+    const settings = { METALRAFT_MACHINE_FILE: `"${join(dir, "1.wasm")}"`, METALRAFT_DATAGRAM_KEY: `"${KEY}"` };
+    buildOnFakes(join(dir, "s3"), { ...chip, ...settings }, "example");
     const [board] = (await startCluster(1, {}, "s3")).boards as [FakeBoard];
     const output = (pin: number, bytes = 63) => `output ${pin} ${"reached ".padEnd(bytes, "0")}`;
     expect(await board.type(output(0, 64))).toContain("at most 63 bytes");
