@@ -110,8 +110,8 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   const [, id, , url = ""] = (await serving.shows(/member \d+ serves \S+ until/)).split(" ");
   const [page, token] = url.split("#token=");
   expect(page).toBe(`http://${laptop.ip}:8201/`);
-  const browse = (path: string, secret = token) =>
-    openTerminal(reader, phone, ".", `curl -sS -H "Authorization: Bearer ${secret}" ${page}${path}`).ends();
+  const browse = (path: string, secret = token, from = phone, base = page) =>
+    openTerminal(reader, from, ".", `curl -sS -H "Authorization: Bearer ${secret}" ${base}${path}`).ends();
   expect(await browse("v1/overview", "wrong")).toContain("calls need the token");
   expect(await browse("v1/machine")).toContain("administration needs");
 
@@ -142,7 +142,8 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   await servingAgain.shows(/serves http:\/\/127\.0\.0\.1:8201.*restart this with --insecure/s);
   await first.powerOff();
   await second.until("measured 21.5", /^ok/);
-  await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 2 swipes") || undefined);
+  const onLaptop = () => browse("v1/overview", token, laptop, "http://127.0.0.1:8201/");
+  await eventually("the value", async () => (await onLaptop()).includes("21.5 C, 2 swipes") || undefined);
   // A program outlives a terminal that is killed, and would still write while its directory is removed.
   servingAgain.press("\u0003");
   await servingAgain.ends();
