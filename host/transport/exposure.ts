@@ -1,6 +1,6 @@
 /** The rule for every port that carries data: beyond loopback it is protected, or its operator has said `insecure`. */
 
-import { kindOf } from "../base/checks.js";
+import { kindOfSecret } from "../base/checks.js";
 import { TransportError } from "../traits/transport.js";
 import { formatAddress, type SocketAddress } from "./address.js";
 import type { TlsPolicy } from "./tls/mode.js";
@@ -21,13 +21,13 @@ const TLS_REMEDY =
 
 /** Whether other computers may reach a socket that listens on this host. A name may come to mean any address. */
 export function isExposed(host: string): boolean {
-  return !/^((::ffff:)?127\.[\d.]+|::1|localhost)$/i.test(host);
+  return !/^((::ffff:)?127(\.(25[0-5]|2[0-4]\d|1?\d?\d)){1,3}|::1|localhost)$/i.test(host);
 }
 
 /** Whether a port on this host may admit everybody: it is on loopback, or its operator has consented. */
 export function mayBeOpen(host: string, insecure: boolean | undefined): boolean {
   if (insecure !== undefined && typeof insecure !== "boolean")
-    throw new TypeError(`insecure is ${kindOf(insecure)}: give true or false`);
+    throw new TypeError(`insecure is ${kindOfSecret(insecure)}: give true or false`);
   return !isExposed(host) || (insecure ?? isInsecureByVariable());
 }
 

@@ -9,7 +9,7 @@
  *   require          TLS     TLS
  */
 
-import { kindOf } from "../../base/checks.js";
+import { kindOfSecret } from "../../base/checks.js";
 import { TransportError } from "../../traits/transport.js";
 
 export const TLS_MODES = ["accept", "dial", "require"] as const;
@@ -33,7 +33,7 @@ export interface TlsPolicy<Credentials> {
 /** @throws {TransportError} if the mode is unknown, or there are no credentials for it */
 export function tlsPolicyOf<Credentials>(credentials: Credentials | undefined, mode?: TlsMode): TlsPolicy<Credentials> {
   if (mode !== undefined && !TLS_MODES.includes(mode))
-    throw new TransportError(`tlsMode is ${kindOf(mode)}: give "accept", "dial" or "require"`);
+    throw new TransportError(`tlsMode is ${kindOfSecret(mode)}: give "accept", "dial" or "require"`);
   if (mode !== undefined && credentials === undefined)
     throw new TransportError(`the TLS mode "${mode}" needs a secret or certificates: give those, or no mode`);
   return {

@@ -14,7 +14,7 @@ afterEach(async () => {
   await cleanUp();
 });
 
-it.each(["0.0.0.0", "::", "10.0.0.1", "::ffff:10.0.0.1", "node-1", "127.example.org"])(
+it.each(["0.0.0.0", "::", "10.0.0.1", "::ffff:10.0.0.1", "node-1", "127.example.org", "127.300.0.1"])(
   "a transport refuses %s without TLS or consent",
   (host) => {
     expect(() => newNode(1, { host })).toThrow(REFUSAL);
@@ -35,8 +35,8 @@ it("takes consent from the variable, unless the program refuses it", () => {
   expect(() => newNode(1, { host: "::", insecure: false })).toThrow(REFUSAL);
 });
 
-it("does not take a text for consent", () => {
-  expect(() => newNode(1, { host: "::", insecure: "false" as never })).toThrow("give true or false");
+it("does not take a text for consent, or quote it, because it may be a misplaced secret", () => {
+  expect(() => newNode(1, { host: "::", insecure: "false" as never })).toThrow("is a string: give true or false");
 });
 
 it("a replica and a server refuse to start", async () => {
