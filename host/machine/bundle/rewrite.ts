@@ -5,7 +5,7 @@
  *   clock.now                 stand(clock).now       also random and randomUUID
  *   const { now } = clock     ... = stand(clock)
  *   new Kind()                new (stand(Kind))()    also with spread arguments
- *   Date(), extends Date      stand(Date)
+ *   Date(), extends Date      stand(Date)            also Date[key], Math[key] and Reflect.construct(Date, ...)
  *
  * `stand` returns all other objects unchanged. So it also serves a `Date` that has come through a parameter.
  */
@@ -48,6 +48,7 @@ function objectToWrap(tree: SyntaxTree, node: AnyNode): AnyNode | undefined {
   switch (node.type) {
     case "MemberExpression": {
       const { object, optional } = node;
+      if (node.computed && /^(Date|Math)$/.test(tree.nameOf(object))) return object;
       // The object of a nested pattern is no expression.
       if (!PINNED_NAMES.includes(keyOfMember(node)) || object.type === "Super" || "key" in object) return undefined;
       // Parentheses end an optional chain, which is harmless only if the object exists.
@@ -59,7 +60,7 @@ function objectToWrap(tree: SyntaxTree, node: AnyNode): AnyNode | undefined {
       return mayBeEmpty && /^\?|Date$|\.constructor$/.test(tree.nameOf(node.callee)) ? node.callee : undefined;
     }
     case "CallExpression":
-      return ifDate(node.callee);
+      return ifDate(tree.nameOf(node.callee) === "Reflect.construct" ? node.arguments[0] : node.callee);
     case "ClassDeclaration":
     case "ClassExpression":
       return ifDate(node.superClass);

@@ -29,6 +29,8 @@ const FORMS: Record<string, unknown> = {
   "kept.now()": TIME,
   "read()": TIME,
   'Date["now"]()': TIME,
+  'Date["NOW".toLowerCase()]()': TIME,
+  "+Reflect.construct(Date, [])": TIME,
   "+new Stamp()": TIME,
   "library.at(globalThis)": TIME,
   "+library.make(Date)": TIME,
@@ -45,6 +47,7 @@ const FORMS: Record<string, unknown> = {
   "library.id()": UUID,
   // These keep their meaning.
   "+library.make(Date, 5)": 5,
+  'Math["MAX".toLowerCase()](4, 5)': 5,
   "+new Date(undefined)": Number.NaN,
   "new Date().constructor === Date && Date === globalThis.Date && new Stamp() instanceof Stamp": true,
   "Date.now === kept.now": true,
