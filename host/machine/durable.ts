@@ -153,9 +153,14 @@ function checkStrict(definition: { readonly name: string; readonly strict?: unkn
 function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["strict"]): Digest | undefined {
   if (definition.digest !== undefined) return { method: "", read: definition.digest.bind(definition) };
   if (!(ISOLATION in definition)) return undefined;
-  const except = sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]);
-  const read = (db: unknown) => digestTables(db as Queryable, except);
-  return { method: `tables except ${JSON.stringify(except)}`, read, isImplicit: strict === undefined };
+  const without = (except: readonly string[]): Digest => ({
+    method: `tables except ${JSON.stringify(except)}`,
+    read: (db) => digestTables(db as Queryable, except),
+  });
+  const digest = without(sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]));
+  if (strict === undefined) return { ...digest, isImplicit: true };
+  const beforePins = without(strict.except);
+  return { ...digest, method: beforePins.method, beforePins };
 }
 
 function sortedNames(tables: readonly string[]): string[] {

@@ -189,6 +189,8 @@ export interface Digest {
   readonly method: string;
   /** Whether the machine has asked for it neither with `digest` nor with `strict`. */
   readonly isImplicit?: boolean;
+  /** The digest below `ClusterVersion.PINNED`, if peers compute another one there under the same method. */
+  readonly beforePins?: Digest;
   /** Reads the store's contents in a form that is equal on all members. See `DurableDefinition.digest`. */
   read(store: unknown, resume: () => void): unknown;
 }

@@ -6,7 +6,14 @@
 
 import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
-import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
+import {
+  type Digest,
+  isPromise,
+  type Machine,
+  type MaybePromise,
+  type StateStore,
+  type Undo,
+} from "../../machine/machine.js";
 import { type Origin, Pin } from "../../machine/pin.js";
 import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
@@ -296,6 +303,12 @@ export class Versions {
   /** Whether members can compare their states under the code that runs. A durable machine needs a digest for that. */
   get isComparable(): boolean {
     return this.#machine.isDurable !== true || this.#machine.digest !== undefined;
+  }
+
+  /** How all members read their states for a comparison, at this point of the log. */
+  get digest(): Digest | undefined {
+    const { digest } = this.#machine;
+    return this.clusterVersion < ClusterVersion.PINNED ? (digest?.beforePins ?? digest) : digest;
   }
 
   /** Names how states are compared (`ComparisonPolicy.method`). Code that stands in for another version has its own. */

@@ -100,13 +100,12 @@ it.each(["desk", "desk.backup"])("0.4.0: %s keeps its keys and sessions bound to
   expect(await replicas[0]?.commands["write"]?.("new", by(bob, "new"))).toBe(`memo ${state.notes.length + 1} of bob`);
 });
 
-it("0.5.0: strict SQLite keeps its rows, and their digest", async (test) => {
+it("0.5.0: strict SQLite keeps its rows, and the digest that members of different releases compare", async (test) => {
   test.skip(...WITHOUT_SQLITE);
   const directory = async () => new Archive("0.5.0").path("store/1/machine");
   const opened = await store.openStore({ id: 1, directory, hasLog: true, slicer: TIME_SLICER });
-  assert(opened.comparedState && store.digest);
-  // That release's name of the method, which left out no tables of migrators.
-  const hash = createHash("sha256").update(`tables except ${JSON.stringify(store.strict?.except)}`);
+  assert(opened.comparedState && store.digest?.method);
+  const hash = createHash("sha256").update(store.digest.method);
   for await (const piece of opened.comparedState(() => {}, store.digest)) hash.update(piece);
   await opened.close?.();
   const archive = new Archive("0.5.0");

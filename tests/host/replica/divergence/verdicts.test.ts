@@ -210,6 +210,13 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     expect(await cluster.answers()).toBe("a a -");
   });
 
+  it.for([true, false])("of strict members include those tables beside an earlier release: %s", async (isEarlier) => {
+    const cluster = new Cluster((setting) => table(setting, { strict: true }), "aaa");
+    await cluster.run(cluster.ids, isEarlier ? cluster.earlierRelease : {});
+    await cluster.compare();
+    expect(cluster.told.includes("differ")).toBe(isEarlier);
+  });
+
   it("of an earlier release are only reported, and can be migrated, until they have agreed once", async () => {
     const cluster = new Cluster(table, "aab");
     await cluster.run(cluster.ids, cluster.earlierRelease);
