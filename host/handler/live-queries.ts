@@ -18,8 +18,8 @@ const MAX_UNREADY_HEARTBEATS = 2;
 /** The most extra heartbeats that an unready member keeps a slow stream: a slow query makes any member unready. */
 const MAX_SLOW_HEARTBEATS = 12;
 /** The least ms until a stream must be authorized again. Jitter is added, to spread the renewals. */
-const RENEWAL_MS = 240_000;
-const RENEWAL_JITTER_MS = 50_000;
+const RENEWAL_MS = 45_000;
+const RENEWAL_JITTER_MS = 14_000;
 
 /** Authorizes a live query, and subscribes to it until the signal is aborted. */
 export type Subscribe = (

@@ -37,7 +37,7 @@ describe.each(ADAPTERS)("live queries at %s", (adapter) => {
 });
 
 describe("a stream", () => {
-  it("ends within five minutes, so that its queries are authorized again", async () => {
+  it("ends within a minute, so that its queries are authorized again", async () => {
     const clock = new VirtualClock(500);
     onTestFinished(() => clock.close());
     const { post } = await serve("callHandler", { authorize: () => true });
@@ -48,8 +48,8 @@ describe("a stream", () => {
       return { found, minutes: Math.ceil((Date.now() - opened) / 60_000) };
     };
     const streams = Promise.all([post("watch/notes"), post("watch/@many", streamOf(["notes"]))].map(names));
-    await clock.sleep(230_000);
-    expect(await clock.settle(streams)).toEqual(Array(2).fill({ found: ["", "renew"], minutes: 5 }));
+    await clock.sleep(40_000);
+    expect(await clock.settle(streams)).toEqual(Array(2).fill({ found: ["", "renew"], minutes: 1 }));
   });
 
   it("that is not read is charged for each result that waits, and then delivers the latest ones", async () => {
