@@ -74,11 +74,14 @@ export class Calls implements CallListeners {
     this.#options = options;
     this.submitter = submitter;
     this.#queryRunner = queryRunner;
-    this.#encoder = new CommandEncoder(submitter, limits, keys);
+    const encoder = new CommandEncoder(submitter, limits, keys, (entry) =>
+      options.node.isCorrupt ? undefined : interpreter.deduplication.recall(entry),
+    );
+    this.#encoder = encoder;
     this.handlers = handlers;
     this.watches = new Watches({ ...options, handlers, queries: queryRunner, validation });
     this.commands = byName(machine.commands, (name) =>
-      monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.functionOf(name))),
+      monitor.wrap("command", name, validation.wrap("command", name, encoder.functionOf(name), encoder.recallOf(name))),
     );
     this.queries = byName(machine.queries, (name) =>
       monitor.wrap("query", name, validation.wrap("query", name, queryRunner.functionOf(name))),

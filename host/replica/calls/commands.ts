@@ -2,6 +2,7 @@
 
 import { checkData, encodeData, encodeTransient } from "../../machine/codec.js";
 import { OutcomeUnknownError } from "../../node/errors.js";
+import { checkIdempotencyKey } from "../../session/envelope.js";
 import {
   encodeClientCommand,
   encodeClientSession,
@@ -9,12 +10,13 @@ import {
   type KeySettings,
   type Ticket,
 } from "../state/deduplication.js";
-import { EntryKind, encodeEntry } from "../state/entry.js";
+import { decodeEntry, type Entry, EntryKind, encodeEntry } from "../state/entry.js";
+import { decodeOutcome, isData } from "../state/outcome.js";
 import { type CommandOptions, checkCommandOptions } from "./command-options.js";
 import { DELIVERY, type Delivery, type DeliveryOption, NO_ROOM_YET, noRoomError, SizeEstimate } from "./delivery.js";
 import type { CallLimits, CallOptions } from "./limits.js";
 import type { Submitter } from "./submitter.js";
-import type { CheckedCall } from "./validation.js";
+import type { CheckedCall, Recall } from "./validation.js";
 
 /** The key of the option that marks a command from a client of `connect`. An idempotency key takes precedence. */
 export const TICKET = Symbol("ticket");
@@ -28,7 +30,21 @@ export class CommandEncoder {
     private readonly submitter: Submitter,
     private readonly limits: CallLimits,
     private readonly keys: KeySettings | undefined,
+    private readonly storedResponse: (entry: Entry) => Uint8Array | undefined,
   ) {}
+
+  /** The function that finds the outcome of a keyed command of this name, without the log. */
+  recallOf(name: string): Recall<RemoteOptions> {
+    return (given, { key, [DELIVERY]: delivery }, caller) => {
+      if (typeof key !== "string" || checkIdempotencyKey(key) !== undefined || !isData(given)) return undefined;
+      const body = encodeKeyedCommand(key, given, new Uint8Array(0));
+      const entry = encodeEntry(EntryKind.KEYED_COMMAND, body, new TextEncoder().encode(name), caller);
+      const response = this.storedResponse(decodeEntry(entry));
+      const outcome = response && decodeOutcome(response);
+      if (outcome === undefined || "error" in outcome || delivery === undefined) return outcome;
+      return { result: packResult(name, outcome.result, delivery, new SizeEstimate()) };
+    };
+  }
 
   /** The function that submits the command of this name. */
   functionOf(name: string): CheckedCall<RemoteOptions> {
@@ -69,13 +85,7 @@ export class CommandEncoder {
     estimate: SizeEstimate,
   ): Promise<unknown> {
     const subject = `command "${name}"`;
-    const pack = (result: unknown) => {
-      const encoded = delivery.pack(result, estimate);
-      if (encoded !== undefined) return encoded;
-      throw new OutcomeUnknownError(
-        `${subject} has taken effect, but this member has no memory left to return its result`,
-      );
-    };
+    const pack = (result: unknown) => packResult(name, result, delivery, estimate);
     const room = delivery.reserve(estimate);
     if (room === true) return this.submitter.submit(name, entry, options, mayWait(options), pack);
     if (room !== false && mayWait(options)) {
@@ -98,6 +108,14 @@ export class CommandEncoder {
       false,
     );
   }
+}
+
+function packResult(name: string, result: unknown, delivery: Delivery, estimate: SizeEstimate): Uint8Array | string {
+  const encoded = delivery.pack(result, estimate);
+  if (encoded !== undefined) return encoded;
+  throw new OutcomeUnknownError(
+    `command "${name}" has taken effect, but this member has no memory left to return its result`,
+  );
 }
 
 /** Whether a command may wait until all members have it. A client's must not hold up the others of its batch. */

@@ -1,8 +1,9 @@
 /** Checks inputs and callers with their schemas before a call goes on. Commands keep their order, also if a schema is asynchronous. */
 
 import { checkData, copyData, encodeData } from "../../machine/codec.js";
-import { SchemaError, validateCaller, validateInput } from "../../machine/inputs.js";
+import { InputError, SchemaError, validateCaller, validateInput } from "../../machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../machine/machine.js";
+import type { Outcome } from "../state/outcome.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import type { CommandOptions } from "./command-options.js";
 import type { HandlerMonitor } from "./handler-monitor.js";
@@ -22,6 +23,9 @@ export type CheckedCall<Options> = (
   caller?: Uint8Array,
 ) => Promise<unknown>;
 
+/** Finds the outcome of an earlier call with the same key, input and caller. */
+export type Recall<Options> = (given: unknown, options: Options, caller: Uint8Array | undefined) => Outcome | undefined;
+
 export interface ValidationOptions {
   readonly machine: Machine;
   readonly limits: CallLimits;
@@ -39,6 +43,7 @@ export class Validation {
     kind: "command" | "query",
     name: string,
     next: CheckedCall<Options>,
+    recall?: Recall<Options>,
   ): CallFunction<Options & CallerOption> {
     const { handlers, limits, machine, stalls } = this.options;
     if (machine.inputs === undefined && machine.caller === undefined)
@@ -54,6 +59,19 @@ export class Validation {
       const { cause, message } = error;
       handlers.schemaFailed(message, cause);
       return Promise.reject(new NotAppliedError(`${message}, so ${subject} did not run: try again`, { cause }));
+    };
+    // A schema may refuse a retry whose first attempt it has passed, as after a release or because of a lookup.
+    const recallOrFail = async (
+      error: unknown,
+      options: Options | undefined,
+      given: unknown,
+      caller: MaybePromise<Uint8Array | undefined>,
+    ) => {
+      const isRefusedInput = error instanceof InputError && error.path.startsWith("input");
+      if (!isRefusedInput || options?.key === undefined) return fail(error);
+      const [encoded] = await limits.wait(Promise.resolve(caller), options, 0, subject).catch(() => fail(error));
+      const outcome = recall?.(given, options, encoded) ?? { error };
+      return "error" in outcome ? Promise.reject(outcome.error) : outcome.result;
     };
     const nextWhenReady = async (
       input: unknown,
@@ -76,14 +94,18 @@ export class Validation {
         outcome: next(checked, { ...options, timeout } as Options, original, encoded),
       }));
       if (kind === "command") this.#precede(Promise.allSettled([earlier, passed]));
-      return (await passed).outcome;
+      return passed.then(
+        ({ outcome }) => outcome,
+        (error: unknown) => recallOrFail(error, options, given, caller),
+      );
     };
     // Not async, which would cost each call another promise and two microtasks.
     return (given, all) => {
       if (kind === "command") handlers.sending(name);
+      let caller: MaybePromise<Uint8Array | undefined>;
       try {
         const begun = handlers.now();
-        const caller =
+        caller =
           machine.caller &&
           encodeCaller(
             stalls.run(schema, () => validateCaller(machine, all?.caller, onBug), false),
@@ -97,7 +119,7 @@ export class Validation {
           return next(input, options, given, caller);
         return nextWhenReady(input, options, given, caller, earlier);
       } catch (error) {
-        return fail(error);
+        return recallOrFail(error, all, given, caller);
       }
     };
   }

@@ -185,6 +185,14 @@ export class Deduplication {
     return decisionOf(boundToCaller(admission, entry), { ...entry, body: inputOf(entry) });
   }
 
+  /** The stored response to a keyed command that has run with this input and caller. Changes nothing. */
+  recall(entry: Entry): Uint8Array | undefined {
+    const { hash, key: given } = keyFieldsOf(entry);
+    const key = [given, otherFormOf(given)].find((form) => this.#tableWith(form)) ?? given;
+    const admission = this.#tableWith(key)?.admit(key, identityOf(entry, hash), 0);
+    return admission?.kind === "answered" ? admission.response : undefined;
+  }
+
   /** Opens those sessions of a CLIENT_SESSION entry that are not open. */
   openSessions(entry: Entry, time: number): void {
     for (const session of clientSessionsOf(entry))
@@ -197,22 +205,24 @@ export class Deduplication {
       table.expire(now);
       if (table.size === 0) this.#keys.delete(each);
     }
-    const tableWith = (key: string) => [...this.#keys.values()].findLast((table) => table.has(key));
     const forms = clusterVersion < ClusterVersion.CALLERS ? [given] : [given, otherFormOf(given)];
-    const key = forms.find(tableWith) ?? given;
-    const known = tableWith(key);
+    const key = forms.find((form) => this.#tableWith(form)) ?? given;
+    const known = this.#tableWith(key);
     if (known === undefined && isOff) return { entry: { ...entry, key: given, body: inputOf(entry) }, keep() {} };
     if (known === undefined && !hasRoom) {
       const reason = `the idempotency keys fill their ${maxBytes} bytes, so command "${entry.name}" did not take effect`;
       const hint = "wait until keys expire, or raise keys.maxBytes";
       return { response: encodeRejection("KeyLimitError", `${reason}: ${hint}`) };
     }
-    const command = concat([hash, encoder.encode(entry.name), fingerprintOf(entry.caller)]);
-    const admission = (known ?? this.#tableOf(lifetime)).admit(key, command, now);
+    const admission = (known ?? this.#tableOf(lifetime)).admit(key, identityOf(entry, hash), now);
     const measure = ({ length }: Uint8Array) =>
       this.outcomeBytes.set(entry.name, Math.max(length, DECAY * (this.outcomeBytes.get(entry.name) ?? 0)));
     if (admission.kind === "answered") measure(admission.response);
     return decisionOf(admission, { ...entry, key: given, body: inputOf(entry) }, measure);
+  }
+
+  #tableWith(key: string): KeyTable | undefined {
+    return [...this.#keys.values()].findLast((table) => table.has(key));
   }
 
   #tableOf(keyLifetime: number): KeyTable {
@@ -222,6 +232,11 @@ export class Deduplication {
     this.#keys.set(keyLifetime, table);
     return table;
   }
+}
+
+/** The bytes that a key is bound to. */
+function identityOf({ caller, name }: Entry, inputHash: Uint8Array): Uint8Array {
+  return concat([inputHash, encoder.encode(name), fingerprintOf(caller)]);
 }
 
 function* framesOf(

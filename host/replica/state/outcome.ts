@@ -161,7 +161,7 @@ export function isHandlerError(error: unknown): boolean {
   return handlerErrors.has(error as Error);
 }
 
-function isData(value: unknown): boolean {
+export function isData(value: unknown): boolean {
   try {
     checkData(value, "", "");
     return true;

@@ -356,7 +356,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-shares-a-key-between-callers",
     rule: "A caller never gets the outcome of another caller's key.",
     file: "host/replica/state/deduplication.ts",
-    text: "fingerprintOf(entry.caller)]",
+    text: "fingerprintOf(caller)]",
     instead: "fingerprintOf(undefined)]",
     ...FOUND_BY_REPLICAS,
   },

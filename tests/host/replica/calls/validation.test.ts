@@ -55,6 +55,43 @@ it("a key is bound to the input as it was given, also with an asynchronous schem
   await expect(cluster.settle(boxed(input, { key: "k" }))).rejects.toThrow(KeyReusedError);
 });
 
+it.each(["sync", "async"])("a retry gets its first outcome, although its %s schema now refuses it", async (kind) => {
+  let isOpen = true;
+  const check = () => isOpen;
+  const office = defineMachine({
+    name: "office",
+    caller: v.string(),
+    initial: () => ({ sold: 0 }),
+    inputs: {
+      buy: kind === "sync" ? v.pipe(v.number(), v.check(check)) : v.pipeAsync(v.number(), v.checkAsync(check)),
+    },
+    commands: {
+      buy(state, seats) {
+        if (seats > 9) throw new RangeError("too many");
+        state.sold += seats;
+        return state.sold;
+      },
+    },
+  });
+  const cluster = new VirtualCluster(3);
+  const [first, second] = await cluster.startAll(office);
+  const ada = { caller: "ada", key: "k" };
+  expect(await cluster.settle(first.commands.buy(2, ada))).toBe(2);
+  await expect(cluster.settle(first.commands.buy(10, { key: "many" }))).rejects.toThrow("too many");
+  await cluster.sleep(500);
+  isOpen = false;
+  const { buy } = second.commands;
+  expect(await cluster.settle(buy(2, ada))).toBe(2);
+  await expect(cluster.settle(buy(10, { key: "many" }))).rejects.toThrow("too many");
+  const others = [
+    [3, ada],
+    [2, { ...ada, key: "other" }],
+    [2, { ...ada, caller: "bob" }],
+    [10, { key: "many", caller: 5 }],
+  ] as unknown as Parameters<typeof buy>[];
+  for (const call of others) await expect(cluster.settle(buy(...call))).rejects.toThrow(InputError);
+});
+
 it("commands keep their order and their time limits behind an asynchronous schema", async () => {
   const cluster = new VirtualCluster(1);
   const { add, slow } = (await cluster.start(list, 1)).commands;
