@@ -32,6 +32,17 @@ export function expectObject(what: string, value: unknown, methods: readonly str
   }
 }
 
+/** Throws a TypeError if a state machine's `apply` or `restore` is declared `async`. */
+export function expectSynchronous(machine: object): void {
+  for (const method of ["apply", "restore"]) {
+    if (Object.prototype.toString.call(Reflect.get(machine, method)) !== "[object AsyncFunction]") continue;
+    throw new TypeError(
+      `${method}() of the state machine is async, but the node does not wait for it: remove async and await there, ` +
+        "or use defineDurableMachine",
+    );
+  }
+}
+
 /** Throws a TypeError unless the value is a non-empty string. */
 export function expectText(what: string, value: unknown): asserts value is string {
   if (typeof value !== "string" || value === "")

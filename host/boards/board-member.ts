@@ -176,7 +176,6 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       cluster,
       members: bootstrapMembers(listed, this.#initial),
       joins: options.members === undefined,
-      strictMembers: true,
       machine: this.#machine,
       comparedState: () => [this.#machine.snapshot()],
       transport: gate,

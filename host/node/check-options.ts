@@ -8,6 +8,7 @@ import {
   expectNodeId,
   expectNumber,
   expectObject,
+  expectSynchronous,
   expectTime,
   expectWhole,
   kindOf,
@@ -54,6 +55,7 @@ export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
   const { machine, observer, snapshots, storage, timers } = options;
   checkIdentity(options);
   expectObject("machine", machine, ["apply"]);
+  expectSynchronous(machine);
   expectObject("storage", storage, STORAGE);
   expectObject("timers", timers, TIMERS);
   if (snapshots !== undefined) expectObject("snapshots", snapshots, SNAPSHOTS);

@@ -32,7 +32,7 @@ export interface RaftNodeOptions<Result> {
    */
   readonly joins?: boolean;
   /** Refuses to start, as a board does, if the cluster has just its initial members and `members` names a majority of others: those
-   * would bootstrap a second cluster. Without this, `members` is checked only until the log or a snapshot has a configuration. */
+   * would bootstrap a second cluster. True by default. With false, `members` is checked only until the log or a snapshot has a configuration. */
   readonly strictMembers?: boolean;
   /**
    * Whether no other node can reach this one. If damage has taken its list of members, its start then rejects instead

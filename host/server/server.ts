@@ -302,6 +302,8 @@ export class Server {
       members: members.map(memberInfo),
       joins: origin === "joined",
       standalone: this.#config.listen === undefined,
+      // ListCheck refuses an edited list.
+      strictMembers: false,
       machine: this.#machine,
       comparedState: () => this.#machine.snapshot(),
       transport,

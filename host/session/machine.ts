@@ -9,7 +9,7 @@
  */
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
-import { expectObject, isBytes } from "../base/checks.js";
+import { expectObject, expectSynchronous, isBytes } from "../base/checks.js";
 import { concatenated, primed } from "../base/concatenated.js";
 import { expectKnownOptions } from "../base/warning.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
@@ -60,6 +60,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionResp
   constructor(inner: InnerMachine<Result>, codec: ResultCodec<Result>, limits = SESSION_LIMITS) {
     expectKnownOptions("limits", limits, Object.keys(SESSION_LIMITS));
     expectObject("the inner machine", inner, ["apply"]);
+    expectSynchronous(inner);
     expectObject("the codec of results", codec, ["encode", "decode"]);
     this.#inner = inner;
     this.#codec = codec;

@@ -34,6 +34,8 @@ export function nodeOptionsOf(
     capacity: { addressBytes: addressBytesFor(capacity), ...capacity },
     members: join === undefined ? bootstrapMembers(members, initial) : [],
     joins: join !== undefined,
+    // ListCheck refuses an edited list.
+    strictMembers: false,
     standalone: standalone === true,
     storage,
     appliedIndex: appliedFromLog(parts.record, storedIndex),

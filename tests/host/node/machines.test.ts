@@ -1,7 +1,7 @@
 /** State machines that break their contract, and still work or seem to. */
 
 import { afterEach, expect, it } from "vitest";
-import type { EntryPosition, NodeNotice, StateMachine } from "../../../host/index.js";
+import { type EntryPosition, type NodeNotice, SessionMachine, type StateMachine } from "../../../host/index.js";
 import { MemoryCluster, Recorder, text } from "../../support/memory-cluster.js";
 
 let cluster: MemoryCluster | undefined;
@@ -22,12 +22,20 @@ async function started(machine: StateMachine<unknown>, more: MemoryCluster["opti
   return { one, notices };
 }
 
-it("an asynchronous machine is told of, once for each method, and works as before", async () => {
+it.each(["apply", "restore"])("an async %s is refused", async (method) => {
+  const machine = Object.assign(new Recorder(), { [method]: async () => undefined });
+  await expect(started(machine)).rejects.toThrow(`${method}() of the state machine is async`);
+  expect(() => new SessionMachine(machine, { encode: () => text(""), decode: () => undefined as never })).toThrow(
+    "is async",
+  );
+});
+
+it("a method that returns a promise is told of, once for each method", async () => {
   const machine = new Recorder();
   const { apply, restore } = machine;
   const slow = Object.assign(machine, {
-    apply: async (command: Uint8Array, position: EntryPosition) => apply.call(machine, command, position),
-    restore: async (snapshot: Uint8Array) => restore.call(machine, snapshot),
+    apply: (command: Uint8Array, position: EntryPosition) => Promise.resolve(apply.call(machine, command, position)),
+    restore: (snapshot: Uint8Array) => Promise.resolve(restore.call(machine, snapshot)),
   });
   const { notices, one } = await started(slow);
   const { node } = await one.leader();

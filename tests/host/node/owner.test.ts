@@ -54,19 +54,23 @@ test("members that are added to the list later do not outvote what was acknowled
   expect(machine.applied).toEqual(commands);
 });
 
-test("after a snapshot, a strict list must not name a majority of other members", async () => {
+test("after a snapshot, the list must not name a majority of other members", async () => {
   const { commands, directory, it } = await alone({ hasSnapshot: true });
   const refusal = it
-    .start(1, { members: members(1, 2, 3), strictMembers: true, ...inDirectory(directory) })
+    .start(1, { members: members(1, 2, 3), ...inDirectory(directory) })
     .then(() => "it has started", String);
   expect(await refusal).toContain("first started with member 1 alone, not with the members 1, 2, 3: give that again");
-  const { machine } = await it.start(1, { members: members(1, 2), strictMembers: true, ...inDirectory(directory) });
+  const { machine } = await it.start(1, { members: members(1, 2), ...inDirectory(directory) });
   await until(() => machine.applied.length === commands.length);
 });
 
-test("after a snapshot, its configuration applies, whatever the list names", async () => {
+test("after a snapshot, its configuration applies to any list that is not strict", async () => {
   const { commands, directory, it } = await alone({ hasSnapshot: true });
-  const { machine, node } = await it.start(1, { members: members(1, 2, 3), ...inDirectory(directory) });
+  const { machine, node } = await it.start(1, {
+    members: members(1, 2, 3),
+    strictMembers: false,
+    ...inDirectory(directory),
+  });
   await until(() => machine.applied.length === commands.length);
   expect(node.members().map(({ id }) => id)).toEqual([1]);
 });

@@ -28,7 +28,7 @@ it("an unknown option of a node is an error that names it", async () => {
 });
 
 it("a notice is a warning unless it has a handler", async () => {
-  const machine = { apply: async () => undefined };
+  const machine = { apply: () => Promise.resolve() };
   expect(await warningsOf({ machine })).toEqual([
     expect.stringMatching(/^node 1: .*no method snapshot/),
     expect.stringMatching(/^node 1: apply\(\) .* returned a promise/),
