@@ -1,7 +1,7 @@
 /** Reads the files that commands take: all of them through here, so that all are accepted in the same forms (text.ts). */
 
 import { readFileSync } from "node:fs";
-import { codeOf, describeFileError } from "./fs-errors.js";
+import { describeFileError } from "./fs-errors.js";
 import { decodeText, TextError } from "./text.js";
 
 /**
@@ -13,16 +13,6 @@ export function readFile(file: string): Uint8Array<ArrayBuffer> {
     return new Uint8Array(readFileSync(file));
   } catch (error) {
     throw new TextError(describeFileError("read", file, error, "try again"), { cause: error });
-  }
-}
-
-/** As {@link readFile}; undefined if there is no such file. */
-export function readIfThere(file: string): Uint8Array<ArrayBuffer> | undefined {
-  try {
-    return readFile(file);
-  } catch (error) {
-    if (error instanceof TextError && ["ENOENT", "ENOTDIR"].includes(codeOf(error.cause) ?? "")) return undefined;
-    throw error;
   }
 }
 

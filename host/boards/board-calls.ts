@@ -4,6 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import timers from "node:timers/promises";
 import { expectObject, expectWhole } from "../base/checks.js";
 import { expectKnownFields } from "../machine/machine.js";
 import {
@@ -252,7 +253,7 @@ export class BoardCalls {
         if (!(error instanceof RaftError && (error.definite || isRepeatable))) throw error;
         progress.lastError = error;
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      await timers.setTimeout(RETRY_MS);
     }
     throw progress.lastError;
   }

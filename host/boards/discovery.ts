@@ -4,6 +4,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeId } from "../traits/transport.js";
 import { formatAddress, isWildcard, parseAddress } from "../transport/address.js";
 import {
@@ -90,7 +91,7 @@ export async function search({ cluster, host, id, port }: SearchOptions): Promis
     socket.on("error", () => undefined);
     for (let round = 0; round < SEARCH_ROUNDS && found.size === 0; round++) {
       for (const target of targets) socket.send(requestFor(cluster), port, target);
-      await new Promise((resolve) => setTimeout(resolve, SEARCH_INTERVAL_MS));
+      await sleep(SEARCH_INTERVAL_MS);
     }
     return [...found];
   } finally {

@@ -2,9 +2,9 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { readIfThere } from "../base/text-file.js";
 import { type MemberNotice, TORN_TAIL } from "../member/notices.js";
 import { readMirrored, writeMirrored } from "../storage/fs/mirrored-file.js";
+import { readIfThere } from "../storage/fs/small-file.js";
 import { snapshotIndex } from "../storage/fs/snapshot-names.js";
 import { WalStorage } from "../storage/wal/wal.js";
 import { type Recovered, StorageError, type StorageEvents } from "../traits/storage.js";

@@ -7,10 +7,10 @@
 
 import { join } from "node:path";
 import * as v from "#included/valibot";
-import { readIfThere } from "../../base/text-file.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { replaceFileWith } from "../../storage/fs/replace-file.js";
+import { readIfThere, readTextIfThere } from "../../storage/fs/small-file.js";
 import { identityOf, readMachineFile } from "../../wasm-machine/file.js";
 import { WasmProgram } from "../../wasm-machine/program.js";
 
@@ -52,7 +52,7 @@ export class MachineFiles {
 
   /** Reads the record of the latest deployment. A damaged record counts as none, because the peers have it too. */
   readRecord(): DeploymentRecord | undefined {
-    const text = Buffer.from(readIfThere(join(this.#directory, RECORD_FILE)) ?? []).toString();
+    const text = readTextIfThere(join(this.#directory, RECORD_FILE)) ?? "";
     const { output, success } = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), text);
     return success ? output : undefined;
   }

@@ -3,6 +3,7 @@
  * catches up.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "#included/valibot";
 import type { ClusterClient } from "../../client/cluster-client.js";
 import { failureOf, parseBody } from "../../client/replies.js";
@@ -116,6 +117,6 @@ async function statusOf(
       throw new UsageError(`${silent}: start it first, with metalraft serve --join. Nothing was changed`, "no answer");
     }
     if (!isTold) tell(`${silent}: waiting ${Math.round(timeoutMs / 1000)} s for it to start`);
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await sleep(PAUSE_MS);
   }
 }

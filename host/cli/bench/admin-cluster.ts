@@ -1,6 +1,7 @@
 /** Four processes on loopback for the benchmark of administration: three members, and one that will be added. */
 
 import { Agent, request } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { LOOPBACK, logFile, storageDirectory } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { UsageError } from "../process/output.js";
@@ -85,7 +86,7 @@ export class AdminCluster {
       if (!PASSING.includes(status) || attempt === MAX_ATTEMPTS) {
         throw new UsageError(`${method} ${path} was answered with HTTP status ${status}: ${text}`);
       }
-      await new Promise((resolve) => setTimeout(resolve, 1));
+      await sleep(1);
     }
   }
 
@@ -146,6 +147,6 @@ async function until<T>(what: string, look: () => T | undefined): Promise<T> {
     if (found !== undefined) return found;
     if (performance.now() > deadline)
       throw new UsageError(`gave up after waiting ${START_TIMEOUT_MS / 1000} s for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
 }

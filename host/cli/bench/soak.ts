@@ -5,6 +5,7 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { RaftNode } from "../../node/raft-node.js";
 import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
 import { WalStorage } from "../../storage/wal/wal.js";
@@ -107,7 +108,7 @@ async function leaderOf(nodes: readonly RaftNode<number>[]): Promise<RaftNode<nu
   for (;;) {
     const leader = nodes.find((node) => node.isLeader);
     if (leader !== undefined) return leader;
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await sleep(10);
   }
 }
 

@@ -3,7 +3,7 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { decodeText } from "../../base/text.js";
-import { readIfThere } from "../../base/text-file.js";
+import { readIfThere } from "../../storage/fs/small-file.js";
 import { UsageError } from "../process/output.js";
 
 /**

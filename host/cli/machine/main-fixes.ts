@@ -1,7 +1,7 @@
 /** A project's `main/` belongs to its user. An update leaves it alone, and names the fixes that are missing. */
 
 import { join } from "node:path";
-import { readIfThere } from "../../base/text-file.js";
+import { readTextIfThere } from "../../storage/fs/small-file.js";
 
 /**
  * The fixes of the example's `main/`. Each is recognized by a name that came with it, which survives the user's own
@@ -21,7 +21,7 @@ const HINT = "rename main to main.old, run this again, and copy your own edits i
 /** Returns a warning if a project's `main/` lacks fixes that the example has. */
 export function checkMain(directory: string): string[] {
   // A C file may have comments in any encoding.
-  const textOf = (file: string) => new TextDecoder().decode(readIfThere(join(directory, file)));
+  const textOf = (file: string) => readTextIfThere(join(directory, file)) ?? "";
   if (textOf("pins.c") === "") return [`main/ lacks the console's commands output and input. To get them, ${HINT}`];
   const faults = FIXES.filter(({ file, name }) => !textOf(file).includes(name)).map(({ fault }) => fault);
   return faults.length === 0 ? [] : [`main/ lacks later fixes: ${faults.join("; ")}. To get them, ${HINT}`];

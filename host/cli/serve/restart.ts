@@ -1,7 +1,8 @@
 /** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
 import { join } from "node:path";
-import { hasLog, type NodeRecord, type NodeStart, readTextIfThere } from "../../member/directory/node-record.js";
+import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/node-record.js";
+import { readTextIfThere } from "../../storage/fs/small-file.js";
 import { type MemberFacts, parseFacts, ROSTER_FILE } from "../../member/directory/record.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { parseAddress } from "../../transport/address.js";

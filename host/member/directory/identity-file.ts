@@ -1,8 +1,8 @@
 /** The file in which a Node member among boards keeps its cluster's identity. Servers keep theirs in node.json. */
 
 import { join } from "node:path";
-import { readIfThere } from "../../base/text-file.js";
 import { readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
+import { readIfThere } from "../../storage/fs/small-file.js";
 import { type BoardIdentityStore, MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 /**

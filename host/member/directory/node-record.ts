@@ -5,8 +5,8 @@
 
 import { join } from "node:path";
 import * as v from "#included/valibot";
-import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
-import { decodeText, TextError } from "../../base/text.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import { decodeText } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
 import { isStorageFile } from "../../storage/file-names.js";
 import { isLogFile, listIfThere } from "../../storage/fs/directory-kind.js";
@@ -14,6 +14,7 @@ import type { FileSystem } from "../../storage/fs/file-system.js";
 import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
+import { readIfThere, readTextIfThere } from "../../storage/fs/small-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { TLS_MODES } from "../../transport/tls/mode.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
@@ -195,35 +196,6 @@ export function hasLog(directory: string, fileSystem: FileSystem = new NodeFileS
 
 export function hasSnapshot(directory: string, fileSystem: FileSystem = new NodeFileSystem()): boolean {
   return listIfThere(directory, fileSystem).some((name) => snapshotIndex(name) !== undefined);
-}
-
-/**
- * The bytes of a small file; undefined if there is no such file.
- * @throws {TextError} if it cannot be read
- */
-export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | undefined {
-  try {
-    const opened = fileSystem.open(file, "read");
-    try {
-      const bytes = new Uint8Array(opened.size());
-      return bytes.subarray(0, opened.read(bytes, 0));
-    } finally {
-      opened.close();
-    }
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw new TextError(describeFileError("read", file, error, "try again"), { cause: error });
-  }
-}
-
-/** The text of a small file; undefined if there is no such file. */
-export function readTextIfThere(file: string, fileSystem: FileSystem): string | undefined {
-  const bytes = readIfThere(file, fileSystem);
-  return bytes && new TextDecoder().decode(bytes);
-}
-
-function isMissing(error: unknown): boolean {
-  return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
 }
 
 /** Throws a UsageError if the directory's node.json names another node. */

@@ -1,8 +1,9 @@
 /** The changes that an editor, or damage, has made to node.json. A server undoes some of them, and says so. */
 
 import { join } from "node:path";
-import { readCopies, readTextIfThere } from "../../member/directory/node-record.js";
+import { readCopies } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
+import { readTextIfThere } from "../../storage/fs/small-file.js";
 
 /** The maximum number of fields that a message names. */
 const MAX_NAMED = 4;

@@ -4,9 +4,10 @@
  */
 
 import { join } from "node:path";
-import { readIfThere, USERS_NAME } from "../../member/directory/node-record.js";
+import { USERS_NAME } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
+import { readIfThere } from "../../storage/fs/small-file.js";
 import type { UsersMemory } from "../auth/auth-activation.js";
 
 const TEXT = "This cluster has users: until this node knows them again, it lets nobody in.\n";

@@ -16,12 +16,12 @@ import {
   isNodeFile,
   isNodeRecordLost,
   type NodeRecord,
-  readIfThere,
   readNodeRecord,
   UnfinishedDirectoryError,
 } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
+import { readIfThere } from "../../storage/fs/small-file.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 

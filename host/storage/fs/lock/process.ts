@@ -43,7 +43,7 @@ export function identify(pid: number): ProcessIdentity {
     pid,
     startTime:
       readStat(pid)?.[STAT_START_TIME] ?? (pid === process.pid ? `${Math.floor(performance.timeOrigin)}` : UNKNOWN),
-    bootId: readIfThere("/proc/sys/kernel/random/boot_id")?.trim() ?? UNKNOWN,
+    bootId: readProc("sys/kernel/random/boot_id")?.trim() ?? UNKNOWN,
     namespace: namespaceOf(pid),
     host: hostname(),
     thread: pid === process.pid ? threadId : 0,
@@ -87,7 +87,7 @@ function isRunning({ pid, startTime }: ProcessIdentity): boolean {
 
 /** The fields of /proc/<pid>/stat from the state on; undefined if the file does not exist. */
 function readStat(pid: number): string[] | undefined {
-  const stat = readIfThere(`/proc/${procName(pid)}/stat`);
+  const stat = readProc(`${procName(pid)}/stat`);
   // The command is in parentheses and may contain any character, even parentheses.
   return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
@@ -105,9 +105,10 @@ function procName(pid: number): string {
   return pid === process.pid ? "self" : String(pid);
 }
 
-function readIfThere(file: string): string | undefined {
+/** A file below /proc. It may be hidden from this process, so every error counts as a missing file. */
+function readProc(path: string): string | undefined {
   try {
-    return readFileSync(file, "utf8");
+    return readFileSync(`/proc/${path}`, "utf8");
   } catch {
     return undefined;
   }
