@@ -8,9 +8,9 @@ const WRITER = "host/storage/wal/writer.ts";
 // biome-ignore format: a table
 const ROWS = [
   ["own-disk-is-not-awaited", "A candidate waits until its vote is durable.",
-    TIMER, "this.#pending === undefined ? this.#durableAt : this.#timers.now()", "this.#durableAt"],
+    TIMER, 'write.state === "pending" ? 0 :', 'write.state === "pending" ? Infinity :'],
   ["voter-is-taken-for-fast", "A candidate gives a voter's disk as much time as its own has needed.",
-    TIMER, "this.#durableAt - pending.since", "0"],
+    TIMER, "at - write.since", "0"],
   ["late-vote-is-ignored", "After a vote has come too late, a candidate waits longer.",
     TIMER, "this.#patience + PATIENCE_STEP *", "this.#patience + 0 *"],
   ["late-timer-counts", "An election timer that fires late is put off.",
@@ -18,7 +18,7 @@ const ROWS = [
   ["late-timer-never-counts", "A late election timer is put off only once.",
     TIMER, " && this.#postponedAfter !== lastHeard", ""],
   ["earlier-vote-counts", "A term is reported as durable only with its latest vote.",
-    TIMER, " || sequence < pending.sequence", ""],
+    TIMER, " || sequence < write.sequence", ""],
   ["progress-is-ignored", "A disk that completes the syncs of a long batch does not hang.",
     "host/node/engine.ts", "progressed: () => this.disk.progressed(),", ""],
   ["groups-see-no-progress", "The shared log reports its progress to the groups that wait.",

@@ -69,13 +69,13 @@ describe("the election timer", () => {
 
   test("reports a term as durable only with the latest vote", () => {
     const durableUpTo = vi.fn();
-    const timer = new ElectionTimer({ durableUpTo, leader: 2 } as unknown as CoreNode, new ManualTimers());
-    timer.writing(5, 1);
-    timer.writing(5, 3);
-    timer.durable(2);
+    const { votes } = new ElectionTimer({ durableUpTo, leader: 2 } as unknown as CoreNode, new ManualTimers());
+    votes.writing(5, 1);
+    votes.writing(5, 3);
+    votes.durable(2);
     expect(durableUpTo).not.toHaveBeenCalled();
-    timer.durable(3);
-    timer.durable(4);
+    votes.durable(3);
+    votes.durable(4);
     expect(durableUpTo.mock.calls).toEqual([[0, 5]]);
   });
 });
