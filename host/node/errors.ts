@@ -48,7 +48,7 @@ export class TooLargeError extends RaftError {
   ) {
     const hint =
       from === "plan"
-        ? `the capacity plan allows ${limit}: raise maxMessage on all nodes`
+        ? `the capacity plan allows ${limit}: send a smaller command, or raise maxMessage on all nodes`
         : `the transport carries ${limit}: split it, or raise the transport's maxMessageBytes on all nodes`;
     super(`the command has ${length} bytes, and ${hint}`);
   }

@@ -85,6 +85,7 @@ describe("commands", () => {
     await expect(cluster.settle(commands.later())).rejects.toThrow('command "later" is async');
     await expect(commands.echo(new Uint8Array(2 << 20))).rejects.toMatchObject({
       name: "TooLargeError",
+      message: expect.stringContaining("send a smaller command"),
       definite: true,
     });
     await expect(commands.echo(1, 2 as never)).rejects.toThrow("takes one input and then options");
