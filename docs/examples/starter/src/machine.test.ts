@@ -4,6 +4,8 @@ import { startReplica } from "metalraft/replica";
 import { simulate } from "metalraft/sim";
 import { freeSeats, machine, outboxCalls } from "./machine.ts";
 
+const bundle = "dist/test-machine"; // `npm test` builds it, so the simulations run the code as it is deployed.
+
 test("a cancellation frees its seats", async (t) => {
   const replica = await startReplica(machine); // alone, and in memory
   t.after(() => replica.stop());
@@ -16,11 +18,12 @@ test("a cancellation frees its seats", async (t) => {
 
 // The inputs come from the schemas, so this also tests each command that you add.
 test("no sequence of commands breaks an invariant", async () => {
-  await simulate(machine, { invariants: { "never overbooked": (db) => freeSeats(db) >= 0 } });
+  await simulate(machine, { bundle, invariants: { "never overbooked": (db) => freeSeats(db) >= 0 } });
 });
 
 test("every message arrives, although members crash and the receiver fails", async () => {
   await simulate(machine, {
+    bundle,
     runs: 3,
     generate: { book: () => ({ name: "Ada", seats: 1 }) },
     outside: () => new Set<number>(),

@@ -1,6 +1,6 @@
 // The replicated state, and the commands that change it. Every member runs every command, so a command may use only
-// the database and its arguments: no process.env or network. Date.now() and Math.random() are safe only in the bundle,
-// so prefer the context's `now` and `uuid()`, or give `simulate` the option `bundle`.
+// the database and its arguments: no process.env or network. The build makes Date.now(), Math.random() and randomUUID()
+// equal on all members.
 import Sqlite, { type Database } from "better-sqlite3";
 import { defineDurableMachine, sqliteStore } from "metalraft/replica";
 import * as v from "valibot";
@@ -25,7 +25,6 @@ export const freeSeats = (db: Database) =>
 export const machine = defineDurableMachine({
   name: "app", // Data directories and backups are tied to this name.
   ...sqliteStore((file) => new Sqlite(file)),
-  strict: true, // Refuse a release whose migration is missing.
   migrations,
   inputs: {
     book: v.object({ name: Name, seats: v.pipe(Positive, v.maxValue(8)) }),
