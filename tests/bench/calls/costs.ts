@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import * as cbor from "#included/cborg";
 import { connect } from "../../../host/client/replica/index.js";
 import {
   callHandler,
@@ -19,6 +20,7 @@ import {
   sqliteStore,
   startReplica,
 } from "../../../host/index.js";
+import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import { serveReplica } from "../../../host/server/index.js";
 import { SQLITE_DRIVER } from "../programs.js";
 
@@ -99,6 +101,20 @@ async function commandCosts(plain: TableReplica, directory: string, rounds: numb
   return rows;
 }
 
+function codecCosts(rounds: number): Promise<string[]> {
+  const inputs = ROWS.slice(0, BURST).map((row) => ({ ...row, text: TEXT }));
+  const job = (name: string, copy: (input: object) => unknown): Job => ({
+    name,
+    runs: 100,
+    size: BURST,
+    run: () => inputs.map(copy),
+  });
+  return compare(rounds, [
+    job("**an object** as CBOR, there and back, by cborg", (input) => cbor.decode(cbor.encode(input))),
+    job("by the replica's codec", (input) => decodeData(encodeData(input))),
+  ]);
+}
+
 function largeQueryCosts(replica: TableReplica, url: string, rounds: number): Promise<string[]> {
   const client = connect<typeof table>(url);
   const job = (name: string, run: () => unknown): Job => ({ name, runs: 10, size: 1, run });
@@ -148,6 +164,7 @@ export async function measureCosts(rounds: number): Promise<string> {
       "| one replica | µs of CPU | ratio |",
       "|---|---|---|",
       ...(await commandCosts(replica, directory, rounds)),
+      ...(await codecCosts(rounds)),
       ...(await largeQueryCosts(replica, served.url, rounds)),
       ...(await smallQueryCosts(replica, served.url, rounds)),
     ].join("\n");
