@@ -18,6 +18,7 @@ it("an application under Vite is edited five times, gains a column, and keeps it
   reader.write(
     "dev.mjs",
     `import { createServer } from "vite";
+    delete process.env.NODE_ENV; // Vite sets it, unless it is inherited from vitest.
     const configureServer = (vite) => void vite.middlewares.use(async (request, response) => {
       try {
         const { edit, replica } = await vite.ssrLoadModule("/app.js");

@@ -13,7 +13,7 @@ it("imported rows reach a report and the copy of a backup, each of them once", a
   const head = `import { mkdirSync } from "node:fs";
     import Database from "better-sqlite3";
     import { defineDurableMachine, sqliteStore, startReplica } from "metalraft/replica";
-    ${snippet("embedding", "roll back a command that throws")}`;
+    ${snippet("embedding", "sqliteStore")}`;
   reader.write("report.mjs", head + block("count(*)"));
   const count = await reader.run(
     head,
@@ -43,7 +43,7 @@ it("a state moves from memory to SQLite, as the refusal of its directory says", 
       commands: { push: (all, body) => all.push({ body }) },
       queries: { all: (all) => all },
     });`,
-    snippet("embedding", "roll back a command that throws"),
+    snippet("embedding", "sqliteStore"),
     `await (await startReplica(jobsInMemory, { data: "data" })).stop();
     await startReplica(jobs, { data: "data" }).catch((error) => console.log(error.message));`,
     block("jobsInMemory"),

@@ -17,6 +17,7 @@ it("three processes gain a column one by one, after three mistakes have been sto
   const cluster = await Auction.create();
   const { directory } = cluster;
   cluster.edit("main.ts", ', bundle: "dist/machine"', "");
+  cluster.edit("machine.ts", "initial: upgrade,", "strict: true,\ninitial: upgrade,");
   const addReserve = cluster.removeReserve();
   cluster.compile();
   cluster.launch(1, 2, 3);

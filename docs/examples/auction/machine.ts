@@ -21,7 +21,6 @@ export const auction = defineDurableMachine({
   name: "auction",
   version: journal.entries.length,
   ...sqliteStore((file) => new Database(file)),
-  strict: true,
   initial: upgrade,
   migrate: upgrade,
   commands: {

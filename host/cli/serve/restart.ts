@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/node-record.js";
-import { readTextIfThere } from "../../storage/fs/small-file.js";
 import { type MemberFacts, parseFacts, ROSTER_FILE } from "../../member/directory/record.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { readTextIfThere } from "../../storage/fs/small-file.js";
 import { parseAddress } from "../../transport/address.js";
 import { tlsPolicyOf } from "../../transport/tls/mode.js";
 import { type MemberFlag, member } from "../flags/flags.js";

@@ -60,7 +60,6 @@ interface Opened<Database extends SqliteDatabase> {
  * const jobs = defineDurableMachine({
  *   name: "jobs",
  *   ...sqliteStore((file) => new Database(file)),
- *   strict: true,
  *   migrations: ["CREATE TABLE jobs (body TEXT)"],
  *   commands: { push: (db, body: string) => db.prepare("INSERT INTO jobs VALUES (?)").run(body).changes },
  * });
