@@ -2,7 +2,7 @@
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
 import { type Queryable, type Statement, selectRows } from "./driver.js";
-import { ANY_TOKEN, quoteName, quoteText } from "./sql-text.js";
+import { parseIndex, quoteName, quoteText } from "./sql-text.js";
 
 /** All indexes, except the primary keys of tables WITHOUT ROWID, which are those tables themselves. */
 const INDEXES = `(SELECT t.name AS owner, i.name, s.sql,
@@ -63,27 +63,4 @@ function lookUpRows(db: Queryable, { name, owner, primaryKey, sql }: Index): str
   const rows = `SELECT ${keys.map(({ read }) => read)} FROM ${table} ${scan} WHERE ${condition}`;
   const matches = [`(${condition})`, ...keys.map(({ match }) => match)].join(" AND ");
   return `SELECT EXISTS (SELECT 1 FROM ${table} INDEXED BY ${quoteName(name)} WHERE ${matches}) AS found FROM (${rows})`;
-}
-
-/** Splits CREATE INDEX into the terms in its parentheses, without their order, and the condition after them. */
-function parseIndex(sql: string): { readonly terms: string[]; readonly condition: string } {
-  const parts: string[] = [];
-  let depth = 0;
-  let hasEnded = false;
-  for (const token of sql.match(ANY_TOKEN) ?? []) {
-    if (token === ")") depth--;
-    const separates: boolean = !hasEnded && depth === (token === "," ? 1 : 0) && /^[(,)]$/.test(token);
-    if (token === "(") depth++;
-    hasEnded ||= separates && token === ")";
-    parts.push(separates ? "" : (parts.pop() ?? "") + (/^(--|\/\*)/.test(token) ? " " : token));
-  }
-  const terms = parts.slice(1, -1).map((term) => term.replace(/\b(ASC|DESC)\s*$/i, ""));
-  return {
-    terms,
-    condition:
-      parts
-        .at(-1)
-        ?.replace(/^\s*WHERE\b/i, "")
-        .trim() || "1",
-  };
 }

@@ -5,7 +5,7 @@ const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 /** Matches a semicolon, or a quoted text or a comment, in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
-export const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
+const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
 const TRIGGER = /^(EXPLAIN\s+(QUERY\s+PLAN\s+)?)?CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
 /** Splits a script into statements, which give the script again if joined with semicolons. A trigger is one part. */
@@ -44,6 +44,23 @@ export function outline(statement: string): string {
 /** The words, quoted texts, dots and parentheses of a script, each with its position. */
 export function wordsOf(sql: string): { readonly word: string; readonly index: number }[] {
   return [...sql.matchAll(TOKEN)].flatMap(({ 0: word, index }) => (/^[-/]/.test(word) ? [] : [{ word, index }]));
+}
+
+/** Splits CREATE INDEX into the terms in its parentheses, without their order, and the condition after them. */
+export function parseIndex(sql: string): { readonly terms: string[]; readonly condition: string } {
+  const parts: string[] = [];
+  let depth = 0;
+  let hasEnded = false;
+  for (const token of sql.match(ANY_TOKEN) ?? []) {
+    if (token === ")") depth--;
+    const separates: boolean = !hasEnded && depth === (token === "," ? 1 : 0) && /^[(,)]$/.test(token);
+    if (token === "(") depth++;
+    hasEnded ||= separates && token === ")";
+    parts.push(separates ? "" : (parts.pop() ?? "") + (/^(--|\/\*)/.test(token) ? " " : token));
+  }
+  const terms = parts.slice(1, -1).map((term) => term.replace(/\b(ASC|DESC)\s*$/i, ""));
+  const [, condition = "1"] = /^\s*WHERE\b(.*)/is.exec(parts.at(-1) ?? "") ?? [];
+  return { terms, condition };
 }
 
 /** The words, quoted texts and symbols of a script. The stored digests of migrations depend on this result. */

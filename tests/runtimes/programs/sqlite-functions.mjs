@@ -159,6 +159,18 @@ async function checkStoredCalls({ replica, run }) {
   await refuses("INSERT INTO tasks (due) VALUES ('now')");
   await run(`INSERT INTO "date" (at) VALUES (date('now')); DROP INDEX by_day; INSERT INTO tasks (due) VALUES ('now')`);
   await run("ALTER TABLE tasks DROP COLUMN due");
+  // The check must fail no row that SQLite accepts: a call may stand behind a condition, and name any column.
+  const stamp = "at DEFAULT (datetime('now'))";
+  for (const schema of [
+    `CREATE TABLE t (v, ${stamp}); CREATE INDEX of_t ON t (date(v ->> 'day') DESC) WHERE json_valid(v)`,
+    `CREATE TABLE t (v, ${stamp}, day AS (CASE WHEN json_valid(v) THEN date(v ->> 'day') END))`,
+    `CREATE TABLE t (v PRIMARY KEY, ${stamp}, CHECK (NOT json_valid(v) OR date(v ->> 'day') > '')) WITHOUT ROWID`,
+    `CREATE TABLE t (v, ${stamp}, CHECK (v = 'prose' OR rowid < 0 OR coalesce(date(main.t.v ->> 'day'), date(rowid)) > ''))`,
+  ]) {
+    await run(`DROP TABLE IF EXISTS t; ${schema}`);
+    await run(`INSERT INTO t (v) VALUES ('prose'), ('{"day": "2020-01-01"}')`);
+    await refuses(`INSERT INTO t (v) VALUES ('{"day": "now"}')`);
+  }
 }
 
 async function checkNotices() {

@@ -1,11 +1,12 @@
 /**
  * SQLite refuses 'now' in an index, a CHECK or a generated column, but only in its own date functions. An override is
  * not told where it is called, and an index with the clock in it is damaged a day later. So temporary triggers repeat
- * those *stored calls* for each row that is written, and the overrides refuse the clock meanwhile.
+ * those *stored calls* for each row that is written, and the overrides refuse the clock meanwhile. A trigger repeats the
+ * whole expression around a call, which may skip the call for some rows.
  */
 
 import { type Executable, selectRows } from "../driver.js";
-import { quoteName, quoteText, wordsOf } from "../sql-text.js";
+import { parseIndex, quoteName, quoteText, wordsOf } from "../sql-text.js";
 
 /** For each date function, the positions of the arguments that are times. A missing one means now. */
 export const DATE_FUNCTIONS: ReadonlyMap<string, readonly number[]> = new Map([
@@ -35,16 +36,12 @@ interface Definition {
 }
 
 export function createTriggers(db: Executable): void {
-  for (const [at, { sql, tbl_name: table, type }] of selectRows<Definition>(
-    db,
-    ["type", "tbl_name", "sql"],
-    DEFINITIONS,
-  ).entries()) {
-    const calls = MAY_CALL_DATE.test(sql) ? findStoredCalls(sql, type) : [];
-    if (calls.length === 0) continue;
-    const columns = selectRows<{ name: string }>(db, ["name"], `pragma_table_xinfo(${quoteText(table)}, 'main')`);
-    const row = columns.map(({ name }) => `NEW.${quoteName(name)} AS ${quoteName(name)}`);
-    const probe = `SELECT ${calls} FROM (SELECT ${row}) AS ${quoteName(table)}`;
+  const definitions = selectRows<Definition>(db, ["type", "tbl_name", "sql"], DEFINITIONS);
+  for (const [at, { sql, tbl_name: table, type }] of definitions.entries()) {
+    if (!MAY_CALL_DATE.test(sql)) continue;
+    const { condition, terms } = type === "index" ? parseIndex(sql) : { condition: "1", terms: storedExpressions(sql) };
+    if (!MAY_CALL_DATE.test(`${terms} ${condition}`)) continue;
+    const probe = `SELECT ${terms} FROM main.${quoteName(table)} WHERE ${matchNewRow(db, table)} AND (${condition})`;
     for (const event of ["INSERT", "UPDATE"])
       db.exec(`CREATE TEMP TRIGGER ${PREFIX}${at}_${event} AFTER ${event} ON main.${quoteName(table)} WHEN ${HAS_READ}()
         BEGIN SELECT ${REFUSE}(1); ${probe}; SELECT ${REFUSE}(0); END`);
@@ -60,25 +57,26 @@ export function dropTriggers(db: Executable): void {
   for (const name of listTriggers(db)) db.exec(`DROP TRIGGER temp.${name}`);
 }
 
-/** The calls of date functions in an index, or in the CHECKs and generated columns of a table. */
-function findStoredCalls(sql: string, type: Definition["type"]): string[] {
-  const calls: string[] = [];
-  /** The open parentheses. `start` is that of the function's name, for a stored call. */
-  const open: { readonly isStored: boolean; readonly start: number | undefined }[] = [];
-  let last = { word: "", index: 0 };
-  // The first parenthesis of an index follows the name of its table, which may be "date".
-  let isInIndex = false;
+/** The condition for the row that a trigger has fired for. */
+function matchNewRow(db: Executable, table: string): string {
+  const keys = `(SELECT c.name FROM pragma_table_list(${quoteText(table)}) t, pragma_table_info(t.name, 'main') c
+    WHERE t.schema = 'main' AND t.wr AND c.pk)`;
+  const names = selectRows<{ name: string }>(db, ["name"], keys).map(({ name }) => quoteName(name));
+  return (names.length === 0 ? ["_rowid_"] : names).map((name) => `${name} = NEW.${name}`).join(" AND ");
+}
+
+/** The expressions of a table's CHECKs and generated columns that may call a date function. */
+function storedExpressions(sql: string): string[] {
+  const expressions: string[] = [];
+  const open: { readonly after: string; readonly index: number }[] = [];
+  let last = "";
   for (const { word, index } of wordsOf(sql)) {
-    if (word === "(") {
-      const name = last.word.toLowerCase().replace(/^["`[]|["`\]]$/g, "");
-      const isInside = isInIndex || open.at(-1)?.isStored === true;
-      const start = isInside && DATE_FUNCTIONS.has(name) ? last.index : undefined;
-      open.push({ isStored: isInside || /^(check|as)$/i.test(last.word), start });
-      isInIndex = type === "index";
-    }
-    const start = word === ")" ? open.pop()?.start : undefined;
-    if (start !== undefined) calls.push(sql.slice(start, index + 1));
-    last = { word, index };
+    if (word === "(") open.push({ after: last.toLowerCase(), index });
+    const group = word === ")" ? open.pop() : undefined;
+    if (group?.after === "as") expressions.push(sql.slice(group.index, index + 1));
+    // Only as a condition does an OR skip its second part, as it does in a CHECK.
+    if (group?.after === "check") expressions.push(`CASE WHEN NOT ${sql.slice(group.index, index + 1)} THEN 0 END`);
+    last = word;
   }
-  return calls;
+  return expressions.filter((expression) => MAY_CALL_DATE.test(expression));
 }
