@@ -42,6 +42,8 @@ interface Pending extends Command {
 export class ClientSession {
   /** Called when no command is pending any more. */
   onIdle = () => {};
+  /** Whether the last request has failed, and its commands are sent again. */
+  isRetrying = false;
   /** The commands without an outcome, in the order of their sequence numbers. */
   readonly #pending = new Set<Pending>();
   readonly #attempts: Attempts;
@@ -98,11 +100,13 @@ export class ClientSession {
       await yieldTick(runtime);
       if (this.#pending.size === 0) break;
       const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
+      this.isRetrying = failure !== undefined;
       if (failure !== undefined) await this.#attempts.failed(failure, this.#closed.signal);
     }
     this.#attempts.abort();
     this.#idleSince = runtime.timeOfDay();
     this.#isSending = false;
+    this.isRetrying = false;
     this.onIdle();
   }
 

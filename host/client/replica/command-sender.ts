@@ -10,10 +10,18 @@ import { ClientSession } from "./client-session.js";
 import type { Endpoints } from "./endpoints.js";
 import { currentLogin } from "./login.js";
 
+/**
+ * The most sessions, and so the most batches in flight. Further logins share them. Otherwise a header that differs for
+ * each call, such as a request id, would open a connection and a session for each pending command.
+ */
+export const MAX_SESSIONS = 64;
+
 export class CommandSender {
   /** The sessions with pending commands, by the id of their login. */
   readonly #busy = new Map<unknown, ClientSession>();
   readonly #idle: ClientSession[] = [];
+  /** The number of commands that have gone to the session of another login. */
+  #shared = 0;
 
   /**
    * @param timeout the default time limit of calls, in ms
@@ -44,6 +52,7 @@ export class CommandSender {
   #sessionOf(id: unknown): ClientSession {
     const known = this.#busy.get(id);
     if (known !== undefined) return known;
+    if (this.#busy.size === MAX_SESSIONS) return this.#nextShared();
     const session = this.#idle.pop() ?? new ClientSession(this.endpoints, this.limits);
     this.#busy.set(id, session);
     session.onIdle = () => {
@@ -51,5 +60,13 @@ export class CommandSender {
       this.#idle.push(session);
     };
     return session;
+  }
+
+  /** Takes the busy sessions in turn, except those whose trouble the others do not have. */
+  #nextShared(): ClientSession {
+    const all = [...this.#busy.values()];
+    const sound = all.filter(({ isRetrying }) => !isRetrying);
+    const candidates = sound.length > 0 ? sound : all;
+    return candidates[this.#shared++ % candidates.length] as ClientSession;
   }
 }

@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { MAX_SESSIONS } from "../../../../host/client/replica/command-sender.js";
 import { RaftError, StoppedError } from "../../../../host/client/replica/index.js";
 import type { Batch } from "../../../../host/client/replica/protocol.js";
 import { decodeData } from "../../../../host/machine/codec.js";
@@ -81,6 +82,26 @@ it("lets no user's trouble hold up or fail another", async () => {
   await pass(30_000);
   const reasons = (await Promise.all(failures)).flat().map((each) => "reason" in each && each.reason);
   expect(reasons).toMatchObject([...Array(6).fill(expect.any(RaftError)), { status: 401 }, { status: 401 }]);
+});
+
+it("limits its requests and sessions if a header differs for each call, and still avoids a user in trouble", async () => {
+  const waiting: ScriptedRequest[] = [];
+  const respond = (request: ScriptedRequest) =>
+    userOf(request) === "troubled" ? request.reply(BUSY) : void waiting.push(request);
+  let count = 0;
+  const unique = async () => ({ ...(await headers()), "request-id": `${count++}` });
+  const { client, requests } = scriptedClient(respond, { headers: unique });
+  as("troubled", client.commands.add).catch(() => undefined);
+  await pass(10);
+  const users = Array.from({ length: 300 }, (_, number) => `user ${number}`);
+  const results = Promise.all(users.map((user) => as(user, client.commands.add)));
+  for (await pass(10); waiting.length > 0; await pass(10)) {
+    expect(waiting.length).toBeLessThan(MAX_SESSIONS);
+    for (const request of waiting.splice(0)) answer(request);
+  }
+  expect(await results).toEqual(users);
+  const opened = requests.filter((each) => routeOf(each) === "sessions" && userOf(each) !== "troubled");
+  expect(opened).toHaveLength(MAX_SESSIONS - 1);
 });
 
 it("sends nothing for calls whose client closes while their headers are read", async () => {
