@@ -78,7 +78,7 @@ export function observeCertificates(ports: Record<string, CredentialSource | und
     registers: [registry],
     collect() {
       for (const [port, credentials] of Object.entries(ports))
-        if (credentials !== undefined) this.set({ port }, expiryOf(credentials.current.options) / 1000);
+        if (credentials !== undefined) this.set({ port }, expiryOf(credentials.current) / 1000);
     },
   });
 }

@@ -46,7 +46,7 @@ export function portTlsOf(
   const own = "current" in given ? undefined : new Credentials({ ...withOwnCertificate(given), onNotice });
   const credentials = own ?? (given as CredentialSource);
   const expiry = new CertificateExpiryMonitor({
-    current: () => credentials.current.options,
+    current: () => credentials.current,
     onEndingSoon: (end) =>
       events.notice({
         kind: "certificates-end",

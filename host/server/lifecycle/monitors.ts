@@ -64,7 +64,7 @@ export function createMonitors(sources: MonitorSources): Monitor[] {
     credentials && { start: () => credentials.start(), stop: () => credentials.stop() },
     credentials &&
       new CertificateExpiryMonitor({
-        current: () => credentials.current.options,
+        current: () => credentials.current,
         onEndingSoon: (end, days) => events.certificatesEnd(end, days),
       }),
   ];

@@ -1,7 +1,7 @@
 /** Notices when a node's certificates end soon. After that, no connection can be made any more. */
 
 import type { X509Certificate } from "node:crypto";
-import type { SecureContextOptions } from "node:tls";
+import type { LoadedCredentials } from "./credentials.js";
 import { isSignedBy, textOf } from "./own-certificate.js";
 import { certificatesIn, isIntermediate } from "./pem.js";
 
@@ -9,8 +9,10 @@ const DAY_MS = 86_400_000;
 const LOOK_MS = DAY_MS / 24;
 const SOON_DAYS = 30;
 
+type Certificates = Omit<LoadedCredentials, "context">;
+
 export interface CertificateExpiryMonitorOptions {
-  readonly current: () => SecureContextOptions;
+  readonly current: () => Certificates;
   /** Called once a day while the certificates are about to expire. */
   readonly onEndingSoon: (end: Date, days: number) => void;
 }
@@ -45,18 +47,19 @@ export class CertificateExpiryMonitor {
 
 /**
  * When a certificate next expires that this node or its clients depend on, in ms since 1970; infinite if unknown. That
- * is one of the node's own chain, an intermediate without a renewal, or the last of the trusted authorities.
+ * is one of the node's own chain up to its authority, an intermediate without a renewal, or the last trusted authority.
  */
-export function expiryOf({ ca, cert }: SecureContextOptions): number {
-  const authorities = certificatesIn(textOf(ca));
+export function expiryOf({ options: { ca, cert }, listed = textOf(ca) }: Certificates): number {
+  const trusted = certificatesIn(textOf(ca));
   const chain = certificatesIn(textOf(cert));
-  if (authorities.length === 0) return Math.min(...chain.map(endOf));
   const [own, ...between] = chain;
-  // Its authority has expired, and so is no longer listed.
-  if (own !== undefined && !isSignedBy(authorities, own, between)) return Date.now();
-  const lastEnd = (certificates: readonly X509Certificate[]) => Math.max(...certificates.map(endOf));
-  const renewedEnd = ({ subject }: X509Certificate) => lastEnd(authorities.filter((one) => one.subject === subject));
-  return Math.min(...chain.map(endOf), ...authorities.filter(isIntermediate).map(renewedEnd), lastEnd(authorities));
+  // There may be none: a port for clients can have a public certificate, and trust only a private authority.
+  const signers = certificatesIn(listed).filter((one) => own !== undefined && isSignedBy([one], own, between));
+  const renewals = trusted
+    .filter(isIntermediate)
+    .map(({ subject }) => trusted.filter((one) => one.subject === subject));
+  const groups = [trusted, signers, ...renewals].filter((group) => group.length > 0);
+  return Math.min(...chain.map(endOf), ...groups.map((group) => Math.max(...group.map(endOf))));
 }
 
 function endOf({ validTo }: X509Certificate): number {

@@ -42,6 +42,11 @@ export interface LoadedCredentials {
   readonly options: SecureContextOptions;
   /** The TLS context for connecting to others. */
   readonly context: SecureContext;
+  /**
+   * All authorities as PEM, also those that are not valid now, and so are missing from `options`.
+   * @internal
+   */
+  readonly listed?: string;
 }
 
 interface Loaded extends LoadedCredentials {
@@ -244,6 +249,7 @@ function assemble(authorities: string, own: SecureContextOptions): Loaded {
   const options = { ...trustIn(withoutInvalid(authorities)), ...own };
   return {
     options,
+    listed: authorities,
     context: createSecureContext({ ...options, minVersion: OWN_VERSION }),
     updated: () => (validity() === loadedWith ? undefined : assemble(authorities, own)),
   };

@@ -46,12 +46,12 @@ it("stops trusting one that expires while the node runs, after a warning", async
   const node = new Credentials({ ca, cert: present.cert, key: present.key, onNotice });
   const leaver = new Credentials({ ca, cert: former.cert, key: former.key });
   expect(await admits(node, leaver)).toBe(true);
-  expect(expiryOf(node.current.options)).toBe(former.end);
+  expect(expiryOf(node.current)).toBe(former.end);
 
   setDate(former.end);
   expect([await admits(node, leaver), await admits(node, node)]).toEqual([false, true]);
   expect(onNotice.mock.calls).toEqual([[expect.stringContaining("has expired"), false]]);
-  expect([node, leaver].map(({ current }) => expiryOf(current.options))).toEqual([present.end, Date.now()]);
+  expect([node, leaver].map(({ current }) => expiryOf(current))).toEqual([present.end, former.end]);
 });
 
 it("trusts nobody once the only one has expired, and recovers if that was a wrong clock", async () => {
@@ -68,8 +68,13 @@ it("trusts nobody once the only one has expired, and recovers if that was a wron
 it("warns of one that stands beside its root, or in the node's own chain, unless it is renewed", () => {
   const { ca, cert, end } = intermediate("middle", 10);
   const root = makeAuthority("root", 3650).certificate;
-  expect(expiryOf({ ca: ca + root, cert })).toBe(end);
-  expect(expiryOf({ cert: cert + ca })).toBe(end);
+  expect(expiryOf({ options: { ca: ca + root, cert } })).toBe(end);
+  expect(expiryOf({ options: { cert: cert + ca } })).toBe(end);
   const renewed = intermediate("middle", 300);
-  expect(expiryOf({ ca: ca + renewed.ca + root, cert })).toBe(renewed.end);
+  expect(expiryOf({ options: { ca: ca + renewed.ca + root, cert: renewed.cert } })).toBe(renewed.end);
+});
+
+it("does not warn of a port whose own certificate is of another authority than those of its clients", () => {
+  const [{ cert, key }, { ca, end }] = [intermediate("public", 400), intermediate("clients", 300)];
+  expect(expiryOf(new Credentials({ ca, cert, key }).current)).toBe(end);
 });

@@ -159,7 +159,7 @@ test("certificates that end within 30 days are mentioned once a day, until they 
   const { ca, cert } = new TestAuthority(60).credentials(1).current.options;
   const { events, lines } = eventsOf();
   const watch = new CertificateExpiryMonitor({
-    current: () => ({ ca, cert }),
+    current: () => ({ options: { ca, cert } }),
     onEndingSoon: (end, days) => events.certificatesEnd(end, days),
   });
   const end = Date.parse(new X509Certificate(String(cert)).validTo);
