@@ -61,13 +61,13 @@ static void run(uint32_t beats) {
   }
 }
 
-static void check_identities(int hlacks_origin) {
+static void check_identities(int may_lack_origin) {
   uint32_t seen = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     if (!cluster_has_power(id)) continue;
     /* Without commands, such a log has at most one entry from each term. */
     const int is_tentative = identity_of(id) != 0 && (identity_of(id) & FINAL) == 0;
-    expect(hlacks_origin || !is_tentative || state_of(id)->last <= state_of(id)->term, "a board without a final identity has a command");
+    expect(may_lack_origin || !is_tentative || state_of(id)->last <= state_of(id)->term, "a board without a final identity has a command");
     if ((identity_of(id) & FINAL) == 0) continue;
     expect(seen == 0 || seen == identity_of(id), "two boards have different final identities");
     seen = identity_of(id);
@@ -75,7 +75,7 @@ static void check_identities(int hlacks_origin) {
 }
 
 /* Single ticks, so that faults come between the messages of an election and of the first commit. */
-static void run_with_faults(int hlacks_origin) {
+static void run_with_faults(int may_lack_origin) {
   uint32_t first_leaders = 0;
   int has_rivals = 0;
   for (uint32_t step = 0; step < 8 * FAULTY_BEATS; step++) {
@@ -90,9 +90,9 @@ static void run_with_faults(int hlacks_origin) {
     }
     if (below(150) == 0) isolated = below(2) * id;
     if (below(100) == 0) cluster_cut_power(id, 1 + below(4));
-    if (below(150) == 0) restart(id, hlacks_origin && below(3) == 0);
+    if (below(150) == 0) restart(id, may_lack_origin && below(3) == 0);
     if (below(3) == 0 && state_of(id)->leader != 0) mr_node_submit(cluster_board(id), (const uint8_t *)"?", 1, ignore, NULL);
-    check_identities(hlacks_origin);
+    check_identities(may_lack_origin);
   }
   rivalries += (unsigned)has_rivals;
 }
@@ -112,15 +112,15 @@ static void start_blank(uint32_t id, int lacks_origin) {
 }
 
 /* Founds a cluster. Returns its identity. */
-static uint32_t found(int hlacks_origin) {
+static uint32_t found(int may_lack_origin) {
   int all_lack_origin = 1;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
-    start_blank(id, hlacks_origin && below(3) != 0);
+    start_blank(id, may_lack_origin && below(3) != 0);
     all_lack_origin &= cluster_board(id)->log.origin == 0;
   }
   blank_foundings += (unsigned)all_lack_origin;
   loss = 10 * below(4);
-  run_with_faults(hlacks_origin);
+  run_with_faults(may_lack_origin);
   loss = isolated = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     restart(id, 0);
