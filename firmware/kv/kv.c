@@ -316,7 +316,7 @@ const char *mr_kv_text(int result) {
       return "it is not one of the key-value store: erase the log of the other machine, if that is not needed";
     case MR_KV_FULL:
       return "the store is full on this node: build it with more MR_KV_BYTES, or go on without it from a "
-             "server: recover, serve --keep-entries 0, snapshot, add (docs/guide/firmware.md, \"A store too large for boards\")";
+             "server: recover, serve --keep-entries 0, snapshot, add (docs/guide/boards-and-servers.md)";
     case MR_KV_UNSUPPORTED:
       return "a store with sessions or idempotency keys, of a member without NO_SESSIONS: this node cannot keep them";
     default:
