@@ -1,6 +1,6 @@
 /**
  * Turns events of a node into lines of its log: one line for each event that an operator cares about, and none for requests.
- * The field `event` names the kind, for programs. docs/reference/monitoring.md lists all kinds.
+ * The field `event` names the kind, for programs. docs/reference/monitoring.md explains the kinds.
  */
 
 import type { Logger } from "#included/pino";

@@ -149,7 +149,7 @@ test("every event is in the manual", () => {
   const text = sources.map((name) => readFileSync(`host/${name}`, "utf8")).join("\n");
   const names = [...text.matchAll(/(?:#say\("\w+", |log\.\w+\(\{ event: )"([a-z-]+)"/g)].map(([, name]) => name);
   expect(names.length).toBeGreaterThan(15);
-  const manual = ["reference/monitoring", "reference/repair", "guide/repair"]
+  const manual = ["reference/monitoring", "reference/repair", "guide/repair", "guide/troubleshooting"]
     .map((page) => readFileSync(`docs/${page}.md`, "utf8"))
     .join("\n");
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
