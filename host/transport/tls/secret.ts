@@ -31,6 +31,10 @@ export interface SecretAuthorities {
 export function authoritiesOf(secret: string): SecretAuthorities {
   if (typeof secret !== "string") throw new TransportError(`the secret is not a string: ${HINT}`);
   const [first = "", ...others] = secret.trim().split(/\s*[,\n]\s*/);
+  if ([first, ...others].some(({ length }) => length < MIN_SECRET_LENGTH)) {
+    const subject = others.length === 0 ? "the secret" : "one of the secrets between commas or line breaks";
+    throw new TransportError(`${subject} has fewer than ${MIN_SECRET_LENGTH} characters: ${HINT}`);
+  }
   const { certificate, key } = authorityOf(first);
   const ca = [certificate, ...others.map((other) => authorityOf(other).certificate)].join("");
   return { ca, signer: new X509Certificate(certificate), signerKey: createPrivateKey(key) };
@@ -54,8 +58,6 @@ export function expectOneSource({ secret, tls }: { readonly secret?: unknown; re
 }
 
 function authorityOf(secret: string): Issued {
-  if (secret.length < MIN_SECRET_LENGTH)
-    throw new TransportError(`the secret has fewer than ${MIN_SECRET_LENGTH} characters: ${HINT}`);
   const scalar = Buffer.from(hkdfSync("sha256", secret, "", KEY_LABEL, 32));
   const curve = createECDH("prime256v1");
   curve.setPrivateKey(scalar);

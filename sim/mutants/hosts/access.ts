@@ -23,7 +23,7 @@ const ROWS = [
   ["any-secret-fits", "Another secret gives another authority.",
     "host/transport/tls/secret.ts", 'hkdfSync("sha256", secret,', 'hkdfSync("sha256", KEY_LABEL,', SECRET],
   ["short-secret", "A secret that could be guessed is refused.",
-    "host/transport/tls/secret.ts", "secret.length < MIN_SECRET_LENGTH", "secret.length < 1", SECRET],
+    "host/transport/tls/secret.ts", "length < MIN_SECRET_LENGTH", "length < 1", SECRET],
   ["expired-authority-is-loaded", "An expired intermediate admits nobody.",
     CREDENTIALS, "trustIn(withoutInvalid(authorities))", "trustIn(authorities)", INTERMEDIATES],
   ["expiry-needs-a-restart", "A running node follows the dates of its authorities.",

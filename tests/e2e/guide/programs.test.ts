@@ -165,9 +165,10 @@ test("etcd.md: a server in a test, and a member of a cluster", async () => {
   const inTest = snippet("etcd", "new Etcd3").replace("// ...", use);
   expect(await reader.run('import { Etcd3 } from "etcd3";', inTest)).toBe("1");
 
-  const second = 'const second = await startServer({ cluster: "demo", id: 2, data: "data/2", members, secret });';
-  const member = snippet("etcd", "server.ready()").replace("await server.ready()", `${second}\n$&`);
-  const rest = 'console.log("ready"); await Promise.all([server.stop(), second.stop()]);';
+  const peers = `const peers = await Promise.all(
+    [2, 3].map((id) => startServer({ cluster: "demo", id, data: "data/" + id, members, secret })));`;
+  const member = snippet("etcd", "server.ready()").replace("await server.ready()", `${peers}\n$&`);
+  const rest = 'console.log("ready"); await Promise.all([server, ...peers].map((each) => each.stop()));';
   expect(await reader.run('import { startServer } from "metalraft/server";', SECRET, member, rest)).toBe("ready");
 });
 

@@ -11,7 +11,7 @@ import { freePort, freePorts } from "../../support/processes/ports.js";
 import { ProcessCluster } from "../../support/processes/process-cluster.js";
 
 const IDS = [1, 2, 3];
-const METALRAFT_SECRET = "of the bank, and of nobody else at all";
+const METALRAFT_SECRET = "of the bank and of nobody else at all";
 const WAIT = { timeout: 60_000 };
 /** Each line is an amount for ada. It prints the balances of the treasury and of ada. */
 const TELLER = `

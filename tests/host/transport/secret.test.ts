@@ -55,7 +55,8 @@ it.each(["", "hunter2", "x".repeat(31), `${"x".repeat(32)},hunter2`, 7])(
   "refuses the secret %j without quoting it",
   (bad) => {
     const start = () => newNode(1, { secret: bad as string });
-    expect(start).toThrow(/^the secret (has fewer than 32 characters|is not a string): generate one with "[\w -]+"$/);
+    expect(start).toThrow(/^[a-z ]+ (has fewer than 32 characters|is not a string): generate one with "[\w -]+"$/);
+    expect(start).toThrow(String(bad).includes(",") ? "between commas" : /^the secret/);
   },
 );
 
