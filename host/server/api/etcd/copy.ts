@@ -129,12 +129,13 @@ class LeaseCopier {
   async renew(): Promise<void> {
     const age = (performance.now() - this.#renewed) / MS_PER_SECOND;
     if (age < this.#shortest / 3) return;
-    this.#renewed = performance.now();
     await this.#to.callMany(
       LeaseService,
       "LeaseKeepAlive",
       [...this.#copied].map((ID) => ({ ID })),
     );
+    // Only now, or a slow round would be due again after each further lease.
+    this.#renewed = performance.now();
   }
 
   async #grant(ID: bigint, TTL: number): Promise<number> {
