@@ -367,7 +367,6 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     const { signal } = this.#running;
     const context = { ...parts, id, node: this.node, record: this.#record, runtime: PROCESS_RUNTIME, signal };
     return new MemberLifecycle(context, {
-      release: undefined,
       joins: members === undefined,
       listed,
       address: members?.[id],

@@ -39,7 +39,7 @@ export class HostRoster implements GroupGate {
   readonly #options: HostRosterOptions;
   readonly #file: OwnerFile;
   readonly #record: MemberRecord;
-  readonly #roster: Roster<undefined>;
+  readonly #roster: Roster;
   readonly #stop = new AbortController();
   /** The timing of the slowest group. */
   readonly #timing = { electionTimeout: 0, heartbeat: 0 };
@@ -78,7 +78,7 @@ export class HostRoster implements GroupGate {
     });
     this.#roster = new Roster(
       context,
-      { release: undefined, joins: false, hasIdentity: () => false },
+      { joins: false, hasIdentity: () => false },
       { isFounding: () => false, admit: () => this.#admit(), refuse: () => this.#refuse() },
     );
   }

@@ -40,7 +40,7 @@ const PHASES: Readonly<Record<Phase, { readonly gate: GateMode; readonly next: r
   stopped: { gate: "closed", next: [] },
 };
 
-export interface LifecycleOptions<Program> extends RosterOptions<Program>, ListOptions {
+export interface LifecycleOptions extends RosterOptions, ListOptions {
   /** This member's address in the present settings, if the cluster is to record it. */
   readonly address: string | undefined;
   /** Asks a peer whether this member is listed. Default: a peer request. With null, the member does not look for its removal. */
@@ -64,17 +64,17 @@ export interface StartHooks {
   join?(isNew: boolean): Promise<void>;
 }
 
-export class MemberLifecycle<Program = undefined> {
-  readonly roster: Roster<Program>;
+export class MemberLifecycle {
+  readonly roster: Roster;
   readonly #context: ClusterContext;
-  readonly #options: LifecycleOptions<Program>;
+  readonly #options: LifecycleOptions;
   readonly #registration: AddressRegistration;
   readonly #list: ListCheck;
   #phase: Phase = "recovering";
   #removal: RemovalMonitor | undefined;
   #advertising: Promise<void> | undefined;
 
-  constructor(context: ClusterContext, options: LifecycleOptions<Program>) {
+  constructor(context: ClusterContext, options: LifecycleOptions) {
     const { node, record, signal, transport } = context;
     this.#context = context;
     this.#options = options;

@@ -31,7 +31,7 @@ export class ListCheck {
    * @param initial the members that the directory names as the initial ones
    * @throws {RangeError} if the list was edited so that it could found a second cluster, or change the quorum
    */
-  async check(initial: readonly NodeId[], roster: Pick<Roster<unknown>, "announce" | "isForeign">): Promise<void> {
+  async check(initial: readonly NodeId[], roster: Pick<Roster, "announce" | "isForeign">): Promise<void> {
     const { node, notice, record, transport } = this.context;
     const { listed, mayBeOutdated = false } = this.options;
     const { index, members } = node.configuration();
@@ -69,7 +69,7 @@ export class ListCheck {
   }
 
   /** Keeps asking an unknown peer for its identity: the transport compares those only when it connects. */
-  async #watch(peer: NodeId, roster: Pick<Roster<unknown>, "isForeign">): Promise<void> {
+  async #watch(peer: NodeId, roster: Pick<Roster, "isForeign">): Promise<void> {
     const { electionTimeout, node, runtime, signal } = this.context;
     for (; !signal.aborted && node.roles(peer) === 0; await sleep(runtime, electionTimeout, signal)) {
       if (await roster.isForeign(peer)) return this.#foundForeign(peer);

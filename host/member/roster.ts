@@ -38,9 +38,8 @@ const QUIET_TIMEOUTS = 3;
 export const MAX_REDIAL_MS = 800;
 
 /** A member's response to a DESCRIBE request, with the storage ids that it knows. */
-interface Description<Program> {
+interface Description {
   readonly storages: Storages;
-  readonly release: Program;
   /**
    * The members of the responder's cluster, if it knows of a committed entry, or has a log and does not list the
    * sender.
@@ -65,9 +64,7 @@ export interface RosterContext extends Omit<ClusterContext, "node" | "runtime" |
   readonly transport: Pick<ClusterContext["transport"], "isOpen">;
 }
 
-export interface RosterOptions<Program> {
-  /** Plain data about this member's program, for {@link Roster.versionOf}. */
-  readonly release: Program;
+export interface RosterOptions {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   /** Whether the member has its cluster's identity, which it gets only after a commit. */
@@ -105,11 +102,11 @@ export class LostDataError extends Error {
   }
 }
 
-export class Roster<Program> {
+export class Roster {
   readonly #context: RosterContext;
   /** The node whose log and members the roster compares; undefined for a host of groups. */
   readonly #node: ClusterContext["node"] | undefined;
-  readonly #options: RosterOptions<Program>;
+  readonly #options: RosterOptions;
   readonly #admission: Admission;
   readonly #restore: RestoreGuard;
   /** The members that have stored this member's storage id. */
@@ -135,7 +132,7 @@ export class Roster<Program> {
   /** The messages of the notices so far. Each round finds their causes again. */
   readonly #reported = new Set<string>();
 
-  constructor(context: RosterContext, options: RosterOptions<Program>, admission: Admission) {
+  constructor(context: RosterContext, options: RosterOptions, admission: Admission) {
     const { node, signal } = context;
     this.#context = context;
     this.#node = "status" in node ? node : undefined;
@@ -147,9 +144,7 @@ export class Roster<Program> {
       for (const request of this.#asking.values()) request.abort();
       void this.#noteLog();
     });
-    serve<Storages, Description<Program>>(context, RequestKind.DESCRIBE, (storages, from) =>
-      this.#describe(storages, from),
-    );
+    serve<Storages, Description>(context, RequestKind.DESCRIBE, (storages, from) => this.#describe(storages, from));
   }
 
   /** Whether this member has restored a backup, and its cluster has no final identity yet. */
@@ -234,7 +229,7 @@ export class Roster<Program> {
   async announce(members: readonly NodeId[], peers: readonly NodeId[]): Promise<void> {
     const { electionTimeout, runtime, signal } = this.#context;
     this.#announced = members;
-    for (const peer of peers) void this.versionOf(peer);
+    for (const peer of peers) void ask(this.#context, peer, RequestKind.DESCRIBE, {});
     await sleep(runtime, 2 * electionTimeout, signal);
   }
 
@@ -254,14 +249,9 @@ export class Roster<Program> {
     return node.members().flatMap((member) => (member.id === id ? [] : [member.id]));
   }
 
-  /** The release that a member runs; undefined if it does not respond. */
-  async versionOf(peer: NodeId): Promise<Program | undefined> {
-    return (await ask<Description<Program>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
-  }
-
   /** Whether a peer responds with the identity of another cluster. */
   async isForeign(peer: NodeId): Promise<boolean> {
-    const found = await ask<Description<Program>>(this.#context, peer, RequestKind.DESCRIBE, {});
+    const found = await ask<Description>(this.#context, peer, RequestKind.DESCRIBE, {});
     return found?.identity !== undefined && !identitiesMatch(this.#restore.identity(), found.identity);
   }
 
@@ -308,16 +298,16 @@ export class Roster<Program> {
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 
-  async #describe(theirs: Storages, from: NodeId): Promise<Description<Program>> {
+  async #describe(theirs: Storages, from: NodeId): Promise<Description> {
     const node = this.#node;
     const { record, transport } = this.#context;
-    const { hasIdentity, readmitsLearners, release } = this.#options;
+    const { hasIdentity, readmitsLearners } = this.#options;
     if (readmitsLearners === true && node !== undefined) await this.#readmit(node, from, theirs[from]);
     // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
     if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
     if (!this.#confirmed.has(from) && !this.#differing.has(from)) this.#wake.abort();
-    if (node === undefined) return { storages: this.#storages, release, hasBegun: transport.isOpen };
+    if (node === undefined) return { storages: this.#storages, hasBegun: transport.isOpen };
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
@@ -325,7 +315,7 @@ export class Roster<Program> {
     const identity = this.#restore.identity();
     const firstList = running ? firstListOf(node) : undefined;
     const hasBegun = transport.isOpen && lastIndex >= (record.facts.minLeaderIndex ?? 0);
-    return { storages: this.#storages, release, members, minLeaderIndex, identity, firstList, hasBegun };
+    return { storages: this.#storages, members, minLeaderIndex, identity, firstList, hasBegun };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
@@ -363,7 +353,7 @@ export class Roster<Program> {
   }
 
   /** Whether a peer's cluster, if it has one, lists this member. It also notes that such a cluster exists. */
-  async #isListedBy(peer: NodeId, { members }: Description<Program>): Promise<boolean> {
+  async #isListedBy(peer: NodeId, { members }: Description): Promise<boolean> {
     const { id } = this.#context;
     if (members === undefined) return true;
     await this.#requireIndex(1);
@@ -380,7 +370,7 @@ export class Roster<Program> {
    * wrong one, and if both have, a refusal would stop a running cluster.
    * @throws {RangeError} if only this member is empty, so that its list is the wrong one
    */
-  #hasListOf(peer: NodeId, { firstList, members }: Description<Program>): boolean {
+  #hasListOf(peer: NodeId, { firstList, members }: Description): boolean {
     const { id } = this.#context;
     const list = this.#node && firstListOf(this.#node);
     const message = compareLists({ id, list }, { id: peer, list: firstList }, this.#isNew);
@@ -402,7 +392,7 @@ export class Roster<Program> {
   }
 
   /** Sends storage ids to a peer, and resolves with its description; undefined without a response. */
-  async #request(peer: NodeId, storages: Storages): Promise<Description<Program> | undefined> {
+  async #request(peer: NodeId, storages: Storages): Promise<Description | undefined> {
     const { electionTimeout, node, runtime, signal } = this.#context;
     if (signal.aborted) return undefined;
     const mayBeMute = this.#options.mayBeMute?.(peer) === true;
@@ -417,7 +407,7 @@ export class Roster<Program> {
     this.#asking.set(peer, controller);
     try {
       const response = await Promise.race(Array.from({ length: mayBeMute ? MAX_SILENT_REQUESTS : 1 }, attempt));
-      const found = decodeData(response) as Description<Program>;
+      const found = decodeData(response) as Description;
       return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";

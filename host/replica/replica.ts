@@ -50,7 +50,6 @@ import { QueuedMachine } from "./state/queued-machine.js";
 import { SkipRules } from "./state/skip-rules.js";
 import { Skips } from "./state/skips.js";
 import { type StallListener, StallMonitor } from "./state/stall-monitor.js";
-import { type MachineVersion, versionOf } from "./state/versions.js";
 import { noteBundle } from "./upgrades/bundle-guard.js";
 import { expectCurrentImport } from "./upgrades/imported-database.js";
 import { expectOwnMigrations } from "./upgrades/schema-guard.js";
@@ -126,7 +125,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #context: ProgramContext;
   readonly #events: Events;
   readonly #shutdown: Shutdown;
-  readonly #lifecycle: MemberLifecycle<MachineVersion>;
+  readonly #lifecycle: MemberLifecycle;
   /** The members that the directory names as the initial ones. */
   readonly #initial: readonly NodeId[] | undefined;
   readonly #membership: MemberChanges;
@@ -210,7 +209,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.watch = this.calls.watch;
 
     this.#lifecycle = new MemberLifecycle(context, {
-      release: versionOf(machine),
       joins,
       listed,
       address: parts.join?.address ?? listed.find((member) => member.id === id)?.address,

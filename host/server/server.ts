@@ -271,7 +271,6 @@ export class Server {
       notice: (notice) => this.#events.memberNotice(notice),
     };
     return new MemberLifecycle(context, {
-      release: undefined,
       joins: origin === "joined",
       listed: (listed ?? members).map(memberInfo),
       mayBeOutdated: listed !== undefined,

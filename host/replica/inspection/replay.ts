@@ -121,11 +121,11 @@ export class Replay {
     }
   }
 
-  /** The version that the log has activated; 0 before the first. */
   get bundle(): string | undefined {
     return this.#interpreter.versions.bundle;
   }
 
+  /** The version that the log has activated; 0 before the first. */
   get version(): number {
     return this.#interpreter.versions.version;
   }

@@ -11,14 +11,14 @@ import type { SkippingTimers } from "../cluster/skipping-timers.js";
 import type { ProgramContext } from "../context.js";
 import type { Events } from "../events.js";
 import { DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
-import { type MachineVersion, versionOf } from "../state/versions.js";
+import { versionOf } from "../state/versions.js";
 import type { LoneStart } from "./lone-start.js";
 import { checkMemberOptions } from "./other-members.js";
 
 export interface StartStepsOptions {
   readonly parts: ReplicaParts;
   readonly events: Events;
-  readonly lifecycle: MemberLifecycle<MachineVersion>;
+  readonly lifecycle: MemberLifecycle;
   readonly membership: MemberChanges;
   readonly leadership: Leadership;
   readonly lone: LoneStart;

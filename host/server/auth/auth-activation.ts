@@ -42,7 +42,6 @@ export interface AuthActivationOptions {
 
 /** The time limit for a member's response, in ms. It may have to write to its disk. */
 const RESPONSE_MS = 1000;
-/** The status with which a release without {@link USERS_PATH} responds. */
 
 export class AuthActivation {
   /** The route at which other members read this node's record of users, or ask it to make one. */

@@ -20,7 +20,7 @@ it.each([
   const { signal } = new AbortController();
   const record = { facts: { storages: {} } };
   const context = { id: 1, node: { requests: ends[0] }, transport: {}, record, runtime, electionTimeout: 1000, signal };
-  const options = { release: 0, joins: false, hasIdentity: () => false, mayBeMute: () => true };
+  const options = { joins: false, hasIdentity: () => false, mayBeMute: () => true };
   let admissions = 0;
   const admission = { isFounding: () => true, admit: () => void admissions++, refuse() {} };
   await clock.settle(new Roster(context as never, options, admission).round([2]));
