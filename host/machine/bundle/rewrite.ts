@@ -11,6 +11,8 @@
  */
 
 import type { AnyNode } from "#included/javascript-parser";
+import { reasonOf } from "../../base/fs-errors.js";
+import { BundleError } from "./format.js";
 import { PINNED_NAMES } from "./stand-ins.js";
 import { keyOfMember, SyntaxTree } from "./syntax.js";
 
@@ -24,11 +26,11 @@ const MAY_NEED_PIN =
 /**
  * Rewrites the code of a bundle. Its first line must open the bundle's function, and all lines keep their numbers.
  * @returns undefined if the code needs no pin, which spares its commands the cost of following `await`
- * @throws {SyntaxError}
+ * @throws {BundleError | SyntaxError}
  */
 export function rewriteForPins(code: string): string | undefined {
   if (!MAY_NEED_PIN.test(code)) return undefined;
-  const tree = new SyntaxTree(code);
+  const tree = parse(code);
   const objects = new Set([...tree.nodes.keys()].flatMap((node) => objectToWrap(tree, node) ?? []));
   // The inner parentheses keep a sequence together, and the outer ones keep `new` from taking the call.
   const insertions = [...objects].flatMap(({ end, start }) => [
@@ -41,6 +43,17 @@ export function rewriteForPins(code: string): string | undefined {
     code.slice(0, insertions[0]?.at) +
     insertions.map(({ at, text }, n) => text + code.slice(at, insertions[n + 1]?.at)).join("")
   );
+}
+
+function parse(code: string): SyntaxTree {
+  try {
+    return new SyntaxTree(code);
+  } catch (cause) {
+    // The parser has a message of its own for an exhausted stack.
+    if (!/stack s(ize|pace)/.test(reasonOf(cause))) throw cause;
+    const hint = "split an expression with thousands of terms, or leave its package out with --external";
+    throw new BundleError(`the code is nested too deeply to pin its clock and randomness: ${hint}`, { cause });
+  }
 }
 
 function objectToWrap(tree: SyntaxTree, node: AnyNode): AnyNode | undefined {
