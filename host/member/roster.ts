@@ -127,8 +127,8 @@ export class Roster {
   #log: "empty" | "present" | undefined;
   /** Whether a peer that confirmed this member has said that the cluster has begun. */
   #hasMetCluster = false;
-  /** The time since which a majority has confirmed this member. */
-  #majoritySince: number | undefined;
+  /** The time since which this member holds up peers that have confirmed it. */
+  #waitingSince: number | undefined;
   /** The messages of the notices so far. Each round finds their causes again. */
   readonly #reported = new Set<string>();
 
@@ -203,9 +203,12 @@ export class Roster {
     if (peer !== undefined) return this.#refuse(peer);
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
-    const missing = this.#hasBegun ? [] : peers.filter((peer) => !this.isSettled(peer));
+    const silent = peers.filter((peer) => !this.isSettled(peer));
+    const missing = this.#hasBegun ? [] : silent;
+    // One group of a host may have a majority, although all its peers together have none.
+    const holdsUpOthers = this.#node === undefined ? silent.length < peers.length : hasMajority;
     if ((hasMajority && missing.length === 0) || callers.some((peer) => this.isSettled(peer))) this.#admission.admit();
-    else if (hasMajority) this.#reportMissing(missing);
+    else if (holdsUpOthers) this.#reportMissing(silent);
   }
 
   /**
@@ -281,8 +284,8 @@ export class Roster {
 
   #reportMissing(missing: readonly NodeId[]): void {
     const { electionTimeout, id, runtime, transport } = this.#context;
-    this.#majoritySince ??= runtime.now();
-    if (!transport.isOpen && runtime.now() - this.#majoritySince >= QUIET_TIMEOUTS * electionTimeout)
+    this.#waitingSince ??= runtime.now();
+    if (!transport.isOpen && runtime.now() - this.#waitingSince >= QUIET_TIMEOUTS * electionTimeout)
       this.#report(missingMembersNotice(id, missing, this.isRestoring));
   }
 

@@ -49,6 +49,15 @@ test("two of them create no second cluster, and say for whom they wait", async (
   expect(cluster.told("members-missing")[0]).toContain("waits for member 1");
 });
 
+test("a new host says for whom it waits, also if only one of its groups is complete", async () => {
+  const cluster = new GroupCluster(0);
+  const [first, second] = [await cluster.start(1), await cluster.start(2)];
+  await cluster.add(first, 8, { members: [1, 4, 5, 6].map((id) => ({ id })) });
+  for (const part of [first, second]) await cluster.add(part, 9, { members: [{ id: 1 }, { id: 2 }] });
+  await cluster.idle(LONG_MS);
+  expect(cluster.told("members-missing")).toEqual([expect.stringContaining("member 1 waits for members 4, 5, 6")]);
+});
+
 test("a group without peers does not make it pass for a host that has taken part", async () => {
   const cluster = await stoppedCluster();
   cluster.loseDisk(2);
