@@ -58,7 +58,7 @@ export interface Facts extends MemberFacts {
   /** Set once the members are known to have had one state, so that any difference binds them (replica/divergence/verdicts.ts). */
   readonly isProven?: true;
   /** The paths of the fields in `initial` of the code that has run last (replica/upgrades/state-checks.ts). */
-  readonly initialFields?: readonly string[] | undefined;
+  readonly initialFields?: { readonly version: number; readonly paths: readonly string[] } | undefined;
   /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
   readonly slowCommands?: SkippedCommands | undefined;
   /** The number of the last resync for which this member has tried to save its own state. */

@@ -22,9 +22,11 @@ export class StateChecks {
    * @throws if the program's own code would run on it without a migration that it needs
    */
   loaded(stateVersion: number, isDevelopment: boolean): void {
-    const { interpreter, machine, store } = this.context;
+    const { interpreter, machine, record, store } = this.context;
     const { migrate, name, version } = interpreter.versions.machine;
     if (stateVersion === 0) return;
+    // This member has missed an activation. Its rehearsal has checked the fields, and commands have run since.
+    if (stateVersion > (record.facts.initialFields?.version ?? stateVersion)) this.noteFields();
     const gap = interpreter.versions.machine === machine && !isDevelopment && this.findNewFields(store.state);
     if (gap) throw new RangeError(gap);
     if (stateVersion < version && migrate === undefined) {
@@ -51,8 +53,8 @@ export class StateChecks {
     const { interpreter, record, store } = this.context;
     const { lacksCode, machine, version } = interpreter.versions;
     if (store.durability !== undefined || lacksCode || version === 0) return;
-    const fields = fieldsOf(machine.initial?.(undefined));
-    const initialFields = fields.length > MAX_KEPT_FIELDS ? undefined : fields;
+    const paths = fieldsOf(machine.initial?.(undefined));
+    const initialFields = paths.length > MAX_KEPT_FIELDS ? undefined : { version: machine.version, paths };
     if (JSON.stringify(initialFields) !== JSON.stringify(record.facts.initialFields))
       record.update({ initialFields }).catch(() => undefined);
   }
@@ -60,7 +62,7 @@ export class StateChecks {
   /** Names the fields that the program's own `initial` has gained, and that a state in memory lacks. */
   findNewFields(state: unknown): string | undefined {
     const { machine, record, store } = this.context;
-    const known = record.facts.initialFields;
+    const known = record.facts.initialFields?.paths;
     if (store.durability !== undefined || known === undefined) return undefined;
     const initial = machine.initial?.(undefined);
     const added = new Set(fieldsOf(initial));

@@ -62,6 +62,31 @@ it("a field that a command has deleted, or that an earlier release has let pass,
   expect(cluster.told).toMatch(/lacks "euros", which.*lacks "euros", "fees"/s);
 });
 
+it("a member that has missed an activation accepts a snapshot in which a command has deleted the new field", async () => {
+  const commands = { waive: (till: { fees?: number }) => void delete till.fees };
+  const migrate = (old: object) => ({ ...old, fees: 0 });
+  const second = tillWith({ version: 2, previous: first, initial, migrate, commands });
+  const cluster = new Deployment(3);
+  await cluster.startAll(first);
+  await cluster.roll(second, 3);
+  cluster.drops = (_, to, bytes) => {
+    if (to === 3 && Buffer.from(bytes).includes("needsPrevious")) cluster.isolated.add(3);
+    return to === 3 && cluster.isolated.has(3);
+  };
+  await cluster.roll(second, 1, 2);
+  await cluster.until(() => cluster.member(1).version === 2);
+  for (let round = 0; round < 3; round++) {
+    await cluster.command(1, "waive");
+    await cluster.roll(second, 1, 2);
+  }
+  expect(cluster.member(3).version).toBe(1);
+  cluster.drops = () => false;
+  cluster.isolated.clear();
+  await cluster.until(() => cluster.member(3).version === 2);
+  await cluster.roll(second, 3);
+  expect([cluster.failures, cluster.versions]).toEqual([[], [2, 2, 2]]);
+});
+
 it("finds missing fields in inner objects, but not in dictionaries", () => {
   const settings = { limit: 1, rate: { fee: 2, tax: 3 } };
   const wanted = { settings, accounts: { bank: 1 }, seats: { a: 1 }, leader: undefined, tags: new Set(), self: {} };
