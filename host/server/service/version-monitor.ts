@@ -6,8 +6,8 @@
  * Before the leader proposes that entry, every member closes its data directory to older releases. So an older release never finds an
  * entry in its log that it cannot apply, whenever a node goes back to it.
  *
- * A new cluster does not wait for members that have not started: it serves with a majority, as etcd does. If such a member turns out to
- * be of an older release, the others refuse its connections.
+ * A new cluster does not wait for a member that has failed since its first start. If that member turns out to be of an
+ * older release, the others refuse its connections.
  */
 
 import type { MemberInfo } from "../../core/configuration.js";

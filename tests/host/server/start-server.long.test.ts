@@ -1,7 +1,5 @@
 /** `startServer`. */
 
-import { once } from "node:events";
-import { createServer } from "node:http";
 import { expect, it, onTestFinished } from "vitest";
 import { pino } from "#included/pino";
 import type { MembersBody } from "../../../host/client/admin-body.js";
@@ -52,19 +50,13 @@ it("a change of the members undoes no other, whichever node gets it", async () =
     return found.identity === undefined ? undefined : found;
   });
 
-  // The leader asks a new node for its release, and this one is slow.
-  const slow = await freeMember();
-  const node = createServer().listen(Number(slow.http.split(":")[1]), "127.0.0.1");
-  onTestFinished(() => void node.close());
-  const late = change("POST", { id: 8, ...slow, role: "learner" });
-  await once(node, "request");
-  await eventually(
-    "node 9",
-    async () => (await change("POST", { id: 9, ...(await freeMember()), role: "learner" })).ok || undefined,
-  );
-  node.closeAllConnections();
-  await late;
-  expect((await list()).members.map(({ id }) => id)).toContain(9);
+  const add = (id: number) =>
+    eventually(`node ${id}`, async () => {
+      const response = await change("POST", { id, ...(await freeMember()), role: "learner" });
+      return response.ok || undefined;
+    });
+  await Promise.all([7, 8, 9].map(add));
+  expect((await list()).members.map(({ id }) => id).sort()).toEqual([1, 2, 7, 8, 9]);
 
   const stale = await change("PUT", { members: [{ id: 1 }, { id: 2 }] }, { "metalraft-base": `${index}` });
   expect(await stale.json()).toMatchObject({ error: "change pending", definite: true });

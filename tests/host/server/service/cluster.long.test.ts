@@ -31,9 +31,12 @@ test("the first requests to a new cluster wait until its members have agreed tha
   await Promise.all(started.map(({ store }) => store.put(put)));
 });
 
-test("a new cluster serves with a majority as soon as it says that it is ready, and the last member joins later", async () => {
+test("a new cluster that loses a member at once serves as soon as it says that it is ready", async () => {
   const nodes = new Nodes(await freeNodePorts(3));
   const started = [await nodes.start(1), await nodes.start(2)];
+  await nodes.start(3);
+  await nodes.leader();
+  await nodes.stop(3);
   const put = { key: bytes("k"), value: bytes("v") };
   for (const { store } of started) {
     await eventually("a ready node", () => store.isReady || undefined);
