@@ -82,7 +82,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   const { Environment = "", ExecStart = "" } = settingsOf(UNIT);
   const variablesOf = async (id: number, file: string) => {
     const all = await reader.localized(`${Environment}\nADMIN=127.0.0.1:820${id}\n${file}`);
-    return settingsOf(all.replace("/var/lib/app", `data/${id}`));
+    return settingsOf(all.replace("/var/lib/app", `data/${id}`).replaceAll("/etc/app", reader.directory));
   };
   const terminal = new Terminal(process.execPath, await variablesOf(1, "HTTP=10.0.0.1:3000"));
   const ready = (id: number) =>
@@ -107,7 +107,6 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   await administerMessages(reader);
   await rotateBackups(terminal, single.pressCtrlC);
 
-  await reader.type("metalraft certs");
   const stops = [];
   for (const id of IDS) stops.push(await start(id, environmentOf(id) + block("RESTORE=")));
   for (const id of IDS) await ready(id);

@@ -17,9 +17,9 @@ const PROGRAM = `
     return name;
   }
   // Node's permission model also forbids fdatasync.
-  const data = process.permission ? undefined : "data";
+  const data = process.permission ? null : "data";
   const onNotice = ({ kind, message }) => kind === "handler-interrupted" && console.error(message);
-  const start = (machine, data) => startReplica(machine, { data, stallTimeout: 100, timeout: Infinity, onNotice });
+  const start = (machine, data = null) => startReplica(machine, { data, stallTimeout: 100, timeout: Infinity, onNotice });
   const shop = {
     name: "shop",
     initial: () => ({ isArmed: false }),
