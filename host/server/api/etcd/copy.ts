@@ -40,26 +40,47 @@ export async function copyKeys({ from, key, onProgress, rangeEnd, to }: CopyOpti
   let start = key;
   let limit = FIRST_PAGE;
   let keys = 0;
+  const write = async (batch: readonly KeyValue[]) => {
+    const success = [];
+    for (const { key, lease, value } of batch) {
+      success.push({ requestPut: { key, value, lease: await leases.copy(lease) } });
+    }
+    await leases.renew();
+    await to.call(KVService, "Txn", { success }).catch((error: unknown) => {
+      throw error instanceof RpcError ? new RpcError(error.code, `${error.message} (${nameOf(batch)})`) : error;
+    });
+    keys += batch.length;
+    onProgress(keys);
+  };
+  const queued: KeyValue[] = [];
   for (;;) {
     const page = await from.call(KVService, "Range", { key: start, rangeEnd, revision, limit });
-    for (const batch of batches(page.kvs)) {
-      const success = [];
-      for (const { key, lease, value } of batch) {
-        success.push({ requestPut: { key, value, lease: await leases.copy(lease) } });
-      }
-      await leases.renew();
-      await to.call(KVService, "Txn", { success }).catch((error: unknown) => {
-        throw error instanceof RpcError ? new RpcError(error.code, `${error.message} (${nameOf(batch)})`) : error;
-      });
-      keys += batch.length;
-      onProgress(keys);
-    }
+    // Copies, because a key's bytes keep its whole page in memory.
+    for (const kv of page.kvs.filter(isQueued))
+      queued.push({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
+    for (const batch of batches(page.kvs.filter((kv) => !isQueued(kv)))) await write(batch);
     const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return { keys, leases: leases.count, revision };
+    if (!page.more || last === undefined) break;
     start = Buffer.concat([last.key, Buffer.of(0)]);
     const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 1);
     limit = Math.min(MAX_PAGE, Math.max(1, Math.floor((page.kvs.length * PAGE_BYTES) / bytes)));
   }
+  queued.sort((one, other) => Number(one.createRevision - other.createRevision));
+  for (const kv of queued) await write([kv]);
+  return { keys, leases: leases.count, revision };
+}
+
+/**
+ * Whether a key is named like an entry in the wait queue of a lock or an election. Its position is the revision that
+ * created it, so such keys are written one by one, in their old order.
+ */
+function isQueued({ key, lease }: KeyValue): boolean {
+  return (
+    lease !== NO_LEASE &&
+    Buffer.from(key)
+      .toString("latin1")
+      .endsWith(`/${lease.toString(16)}`)
+  );
 }
 
 function nameOf(batch: readonly KeyValue[]): string {

@@ -98,3 +98,20 @@ test("slows down for a rate limit of either server", async () => {
   expect(stdout).toContain("3 keys and 3 leases");
   expect(stderr.match(/slowing down/g)).toHaveLength(2);
 });
+
+test("keeps the holder of a lock, and the order of its waiters", async () => {
+  const [source, target] = await Promise.all([startServer(), startServer()]);
+  onTestFinished(() => Promise.all([source.stop(), target.stop()]).then(() => undefined));
+  const call = async ({ url }: { url: string }, method: string, request: object) =>
+    (await fetch(`${url}/v3/${method}`, { method: "POST", body: JSON.stringify(request) })).json();
+  for (const ID of [0x1c, 0x1a, 0x1b]) {
+    await call(source, "lease/grant", { ID, TTL: 600 });
+    await call(source, "kv/put", { key: btoa(`job/${ID.toString(16)}`), lease: ID });
+  }
+  await call(source, "kv/put", { key: btoa("other"), lease: 0x1a });
+  expect((await writtenBy(["import", source.url, "--node", target.url], 0)).stdout).toContain("4 keys and 3 leases");
+  const range = { key: btoa("job/"), range_end: btoa("job0") };
+  const { kvs } = (await call(target, "kv/range", range)) as { kvs: { create_revision: string }[] };
+  expect(kvs.map((kv) => kv.create_revision)).toEqual(["4", "5", "3"]);
+  expect(await call(target, "lock/lock", { name: btoa("job"), lease: 0x1c })).toMatchObject({ key: btoa("job/1c") });
+});
