@@ -325,6 +325,8 @@ const JOINS = {
       (lastCommand > (facts.restoredIndex ?? 0) &&
         (!isNew ||
           before.lastCommand > 0 ||
+          // A snapshot alone has caught it up, so it has been a member since before this command.
+          before.facts.joinedAt !== undefined ||
           heard.length === 0 ||
           // It asks the leader, whose word is not in `heard` until the replay has reached the leader's own join.
           !peers.includes(leader) ||
