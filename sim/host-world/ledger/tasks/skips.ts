@@ -93,13 +93,14 @@ async function skipOnSome(
     hasTried = true;
     if ((await attempt(index)) !== "refused") skipped.add(host);
   };
-  const stuck = () =>
-    task.joined.filter((host) => host !== survivor && (host.up?.operations.appliedIndex ?? 0) < index);
+  // A member that is leaving may have the only state, and its removal waits until another one has that too.
+  const involved = () => [...task.joined, ...world.hosts.filter(({ state }) => state === "leaving")];
+  const stuck = () => involved().filter((host) => host !== survivor && (host.up?.operations.appliedIndex ?? 0) < index);
   await task.until(`the members to get past index ${index}`, () => {
     for (const host of stuck()) host.tool ??= (process) => skip(host, process);
     return stuck().length === 0;
   });
-  for (const host of world.members) host.tool = undefined;
+  for (const host of world.hosts) host.tool = undefined;
   world.probe(skipped.size < world.members.length ? "commands skipped on some members" : "commands skipped");
 }
 
