@@ -110,6 +110,8 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   const stops = [];
   for (const id of IDS) stops.push(await start(id, environmentOf(id) + block("RESTORE=")));
   for (const id of IDS) await ready(id);
+  // For nginx, in place of a public certificate.
+  await reader.type("metalraft certs");
   const metrics = deployFile("nginx-metrics.conf").replace("9201", "10.0.0.1:9201").replace("/24", "");
   const { open, post } = await startProxy(reader, await reader.localized(deployFile("nginx.conf") + metrics));
   expect(await reader.type("curl --fail 10.0.0.1:9201/metrics")).toContain("metalraft_ready");
