@@ -140,7 +140,10 @@ export abstract class SimCluster {
       const isMajority = wanted.length >= 3 && root.random.oneIn(2);
       const others = shuffled(wanted, root.random);
       const emptied = others.splice(0, isMajority ? (wanted.length >> 1) + 1 : 1);
-      if (!this.keepsIdWhenEmpty()) return;
+      const { nodes } = world.settings;
+      // Nothing tells a first start from one at which all listed members are empty, and the later ones are off.
+      const isLikeFirstStart = nodes > 1 && emptied.filter(({ id }) => id <= nodes).length === nodes;
+      if (!this.keepsIdWhenEmpty() || isLikeFirstStart) return;
       await this.until(() => wanted.every(({ up }) => up?.isKnownToAll));
       if (!world.faults.on) return;
       world.faults.count("empty-volume", () => `the volumes of nodes ${emptied.map(({ id }) => id)} are not mounted`);

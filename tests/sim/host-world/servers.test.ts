@@ -18,6 +18,7 @@ import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
 import { REQUEST_TIMEOUT_MS, type ServerScenario } from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
+import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { INCLUDES_LONG_TIER, longTest } from "../../support/extent.js";
 import { quietWorld, settingsOf, until } from "./quiet-world.js";
 
@@ -80,6 +81,10 @@ describe("no rule is broken in runs that reach", () => {
 
 longTest("a member that learns late of another exchanges storage ids with it", async () => {
   expect((await runHostWorld({ ...settingsOf("membership:10,delay,slow", {}, 6), nodes: 5 })).detail).toBeNull();
+});
+
+longTest("a cluster that has grown never loses the volumes of all its founders at once", async () => {
+  expect((await runHostWorld(SWARMS.servers(920000136))).detail).toBeNull();
 });
 
 longTest("a node that joins while a backup is requested does not give it to a caller without a login", async () => {
