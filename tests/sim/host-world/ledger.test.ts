@@ -133,6 +133,7 @@ describe("a world of replicas", () => {
     ["the first requests of two transfers arrive again, much later", 731201988],
     ["a new member catches up by a snapshot alone, and its peers restart before its first command", 1259000306],
     ["a command ends the process of a leaving member, which has the only state", 1259000857],
+    ["the first member that has turned a query off is lost before the correction", 1259001594],
     ["a request to rehearse the active version arrives late", 146400193],
     ["a power failure makes the source of a resync forget a disputed command", 146400149],
     ["the only member with METALRAFT_SKIP is cut off", 339200117],

@@ -157,6 +157,8 @@ export class BadRelease {
         await restart(lacking);
       },
     );
+    // The log does not record that a query is off, so all members need the variable until the correction is active.
+    if (!this.#isCommand) for (const host of world.members) host.skipValues = values;
     if (absent !== undefined) world.probe("remedies with a member down");
     if (only !== undefined && joined.length > 1) world.probe("remedies on one member");
   }
