@@ -20,15 +20,16 @@ import { figuresOf, outcomeOf } from "../../sim/mutants/report.js";
 
 const HINT = "`npm run evidence` says what is missing, and how to produce it";
 
-/** The core whose reports count. Between two releases, that may be the previous one, if the index says so. */
-function provenCore(changelog: string, index: string): string {
+/** The cores whose reports count. Between two releases, that includes the previous one, if the index says so. */
+function provenCores(changelog: string, index: string): string[] {
   const previous = /are of the previous core,\s+`([0-9a-f]{64})`/.exec(index)?.[1];
-  return previous !== undefined && /^## Unreleased$/m.test(changelog) ? previous : builtCore();
+  return previous !== undefined && /^## Unreleased$/m.test(changelog) ? [builtCore(), previous] : [builtCore()];
 }
 
 describe("the evidence", () => {
   const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
-  const core = provenCore(read("CHANGELOG.md"), read(`${DIRECTORY}/README.md`));
+  const cores = provenCores(read("CHANGELOG.md"), read(`${DIRECTORY}/README.md`));
+  const coreOf = (piece: (typeof PIECES)[number]) => cores.find((core) => !missingPieces(core).includes(piece));
 
   it("has an index that names the built core", () => {
     expect(read(`${DIRECTORY}/README.md`), HINT).toContain(builtCore().slice(0, 12));
@@ -36,33 +37,31 @@ describe("the evidence", () => {
 
   it("of a previous core never counts for a release", () => {
     const index = `These reports are of the previous core, \`${"0".repeat(64)}\`.`;
-    expect(provenCore("## Unreleased\n", index)).toBe("0".repeat(64));
-    expect(provenCore("## 9.0.0\n", index)).toBe(builtCore());
-    expect(provenCore("## Unreleased\n", "")).toBe(builtCore());
+    expect(provenCores("## Unreleased\n", index)).toEqual([builtCore(), "0".repeat(64)]);
+    expect(provenCores("## 9.0.0\n", index)).toEqual([builtCore()]);
+    expect(provenCores("## Unreleased\n", "")).toEqual([builtCore()]);
   });
 
   it("has no report of another core", () => {
     const reports = readdirSync(join(ROOT, DIRECTORY)).filter((name) => /-[0-9a-f]{12}\.md$/.test(name));
-    const isOfOther = (name: string) => !readFileSync(join(ROOT, DIRECTORY, name), "utf8").includes(coreRow(core));
+    const isOfOther = (name: string) => !cores.some((core) => read(`${DIRECTORY}/${name}`).includes(coreRow(core)));
     expect(reports.length).toBeGreaterThan(0);
     expect(reports.filter(isOfOther), HINT).toEqual([]);
   });
 
   it("is complete", () => {
-    expect(
-      missingPieces(core).map(({ name }) => name),
-      HINT,
-    ).toEqual([]);
+    const missing = PIECES.filter((piece) => coreOf(piece) === undefined).map(({ name }) => name);
+    expect(missing, HINT).toEqual([]);
   });
 
   it.each(PIECES)("of $name names its release, its date, and the cause of each failure", (piece) => {
-    const report = readFileSync(join(ROOT, fileOf(piece, core)), "utf8");
+    const report = read(fileOf(piece, coreOf(piece) ?? builtCore()));
     expect(report).toMatch(/^\| sources \| .*release [\d.]+, commit `\w+` \|\n\| date \| \d{4}-\d\d-\d\d \|$/m);
     expect(report).not.toContain(UNTRACED);
   });
 
   it("does not count for another core, even one whose first digits are the same", () => {
-    const other = core.slice(0, 12).padEnd(core.length, "0");
+    const other = builtCore().slice(0, 12).padEnd(64, "0");
     expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
   });
 });
