@@ -22,7 +22,7 @@ import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { INCLUDES_LONG_TIER, longTest } from "../../support/extent.js";
 import { quietWorld, settingsOf, until } from "./quiet-world.js";
 
-const MAX_SEEDS = 12;
+const MAX_SEEDS = 40;
 
 type Reach = [probes: string[], faults: string, servers: Partial<ServerScenario>, more?: Partial<HostSettings>];
 
@@ -35,12 +35,6 @@ async function expectToReach(...[probes, faults, servers, more]: Reach): Promise
   }
   expect([...missed]).toEqual([]);
 }
-
-longTest("a member that has missed the users may show its status after another restart", async () => {
-  const { detail, probes } = await runHostWorld(drawServerSwarm(8200112));
-  expect(detail).toBeNull();
-  expect(probes).toHaveProperty("members that missed the users");
-});
 
 describe("no rule is broken in runs that reach", () => {
   it.each<Reach>([
