@@ -63,7 +63,10 @@ it("a stream reports a slow query, also to a watcher who gets the stored result"
   const { clock, watch } = await serve();
   expect(await watch(1, ["block", 100])).toEqual([100]);
   for (const _ of ["first", "second"]) expect(await watch(2, ["block", 300])).toEqual(["slow", 300]);
-  await clock.sleep(61_000);
+  // A stream lasts less than a minute, and the result is stored only while somebody watches.
+  await clock.sleep(40_000);
+  expect(await watch(2, ["block", 300])).toEqual(["slow", 300]);
+  await clock.sleep(21_000);
   expect(await watch(1, ["block", 300])).toEqual([300]);
 });
 
