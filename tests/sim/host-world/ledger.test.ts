@@ -17,11 +17,11 @@ import { WITHOUT_SQLITE } from "../../support/sqlite.js";
 const MAX_SEEDS = 60;
 
 /** Runs three members with these faults until the rare paths are reached. No run may break a rule. */
-async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes: readonly string[]): Promise<void> {
+async function reach(faults: string, scenario: Partial<ReplicaScenario>, probes: readonly string[], isLong = false) {
   const missed = new Set(probes);
   for (let seed = 1; missed.size > 0 && seed <= MAX_SEEDS; seed++) {
     const replicas = { isDurable: seed % 3 > 0, isApplication: seed % 2 === 0, ...scenario };
-    const steps = scenario.isAimed || scenario.bundles === "adopted" ? 12_000 : 2500;
+    const steps = isLong || scenario.isAimed || scenario.bundles === "adopted" ? 12_000 : 2500;
     // A member deletes a bundle only once its snapshots cover the commands of that bundle.
     const snapshotEntries = scenario.bundles === "adopted" ? 10 : 0;
     const settings = { seed, nodes: 3, clients: 1, thinking: 200, snapshotEntries, steps, replicas };
@@ -104,7 +104,7 @@ describe("a world of replicas", () => {
   it("undoes a failed command in SQLite only from the switch on", async ({ skip }) => {
     skip(...WITHOUT_SQLITE);
     const scenario = { isDurable: true, isSqlite: true, hasCarelessCaller: true, startsEarlier: true };
-    await reach("kill,snapshot", scenario, ["failed commands kept", "failed commands undone"]);
+    await reach("kill,snapshot", scenario, ["failed commands kept", "failed commands undone"], true);
   });
 
   it.each([1, 2, 3])("aborts no item of the outbox when leaders hand over (seed %i)", async (seed) => {
