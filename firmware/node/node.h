@@ -107,6 +107,8 @@ typedef struct mr_pending {
 
 typedef enum mr_peer_kind {
   MR_PEER_UNKNOWN,
+  /* No peer has this kind. The name and the values after it are part of the stable interface. */
+  MR_PEER_LEGACY,
   /* A program whose transport has no place for an identity. */
   MR_PEER_KEEPS_NONE,
   MR_PEER_KEEPS_IDENTITY
