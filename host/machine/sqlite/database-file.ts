@@ -14,7 +14,7 @@ import { claimTemporaryDirectory, releaseTemporaryDirectory } from "./temporary-
 import { Transactions } from "./transactions.js";
 import { vacuumIfDue } from "./vacuum.js";
 
-/** The largest database whose integrity is checked at a start. A larger one waits for a snapshot or a digest. */
+/** The largest database whose structure is checked at a start. A larger one waits for a snapshot or a digest. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
 /** Checks of the indexes are at least this many times as far apart as one takes. */
 const IDLE_PER_COST = 100;
@@ -65,7 +65,8 @@ export class DatabaseFile<Database extends SqliteDatabase> {
         writer.close();
         writer = new Connection(connect(path));
       }
-      if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db);
+      // Indexes would delay the start, so they wait for the first comparison or snapshot.
+      if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db, false);
       if (!existsSync(path))
         throw new Error("the function of sqliteStore has opened another database: write (file) => new Database(file)");
       // Before the second connection opens: each connection that finds an encrypted file empty picks its own salt.

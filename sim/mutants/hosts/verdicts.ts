@@ -75,7 +75,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
     ["ignores-indexes", "Each row is looked up in each index.", "host/machine/sqlite/indexes.ts", "if (!found)", "if (found === null)"],
     ["keeps-the-indexes-of-a-snapshot", "Wrong indexes in a snapshot are rebuilt.",
       "host/machine/sqlite/database-file.ts", 'exec("REINDEX")', 'exec("SELECT 1")'],
-    ["checks-indexes-only-at-a-start", "A comparison verifies the indexes.",
+    ["compares-without-checking-indexes", "A comparison verifies the indexes.",
       "host/machine/durable-store.ts", "await view?.verify();", ""],
   ],
 };

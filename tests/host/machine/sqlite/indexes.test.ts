@@ -63,17 +63,22 @@ describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
     await expect(checkIntegrity(open(file))).rejects.toMatchObject({ code: "SQLITE_CORRUPT" });
   });
 
-  it("is part of a comparison, so it finds damage while the member runs", async () => {
+  it.each([
+    ["comparedState", "before"],
+    ["comparedState", "after"],
+    ["snapshot", "before"],
+  ] as const)("is part of the first %s, and finds damage from %s the start", async (method, when) => {
     const directory = temporaryDirectory();
     const file = create(SCHEMAS[0] as string, directory);
+    if (when === "before") damage(file);
     const machine = defineDurableMachine({ name: "users", ...sqliteStore(openDatabase), commands: {} });
     const store = await machine.openStore({ id: 1, directory: async () => directory, slicer: TIME_SLICER });
     onTestFinished(async () => store.close?.());
-    damage(file);
-    const compare = async () => {
-      for await (const _ of store.comparedState?.(() => undefined) ?? []);
+    if (when === "after") damage(file);
+    const read = async () => {
+      for await (const _ of store[method]?.(() => undefined) ?? []);
     };
-    await expect(compare()).rejects.toThrow("missing from index names");
+    await expect(read()).rejects.toThrow("missing from index names");
   });
 
   it("rebuilds those of a snapshot, which all members may have", async () => {
