@@ -52,12 +52,15 @@ export function unlessHanging<Result>(name: string, result: Result): Result {
 /** Checks periodically for hanging handlers. `usualWork` is the work that was pending before, and this timer. */
 export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork().length + 1): void {
   let usage = process.cpuUsage();
+  let lookedAt = within(undefined, realTime);
   const look = () => {
     const { system, user } = process.cpuUsage(usage);
     usage = process.cpuUsage();
     const work = pendingWork();
     const isWaiting = work.length - RealWork.waiting > usualWork || work.includes("TCPSocketWrap");
-    const isAsleep = patience !== PATIENCE.again && realTime() < wakeTime + patience;
+    // After a pause of the process, this look may come before a timer that is overdue.
+    const isAsleep = patience !== PATIENCE.again && lookedAt < wakeTime;
+    lookedAt = realTime();
     const isIdle = !isWaiting && !isAsleep && (system + user) / 1000 < IDLE_SHARE * PATIENCE.first;
     for (const wait of waits) {
       if (++wait.looks > 1 && isIdle) {

@@ -34,8 +34,11 @@ it.each(["checkout", "preview"])("a call of %s that never settles is reported an
   expect(exampleOf(failure)).toEqual([{ name, input: 1 }]);
 });
 
-it("a handler that waits for a timer is not aborted", async () => {
-  const machine = shop(() => new Promise((resolve) => setTimeout(resolve, 10 * PATIENCE)));
+it.each([0, 20 * PATIENCE])("a handler's timer is awaited, while the process pauses for %i ms", async (pause) => {
+  const machine = shop(() => {
+    setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pause), 3 * PATIENCE);
+    return new Promise((resolve) => setTimeout(resolve, 10 * PATIENCE));
+  });
   const simulation = simulate(machine, {
     generate: {},
     examples: [[{ name: "checkout", input: 1 }]],
