@@ -90,14 +90,16 @@ const REFUSED_RESTORE_HINT =
   "The option restore has filled its directory from a backup, and the member stays out until that directory is " +
   `emptied. To go back to the backup, and lose all later commands, ${RESTORE_HINT}`;
 
+const REPLACE_HINT = "with join and replaces (metalraft replace)";
+
 /** Thrown when a member starts with the id of an existing member, but without that member's data. */
 export class LostDataError extends Error {
   override readonly name = "LostDataError";
-  constructor(id: NodeId, evidence: string, isRestoring = false) {
+  constructor(id: NodeId, evidence: string, howToReplace = REPLACE_HINT) {
     super(
-      `member ${id} has run before, and its data is gone: ${evidence}. Under the same id it could undo acknowledged commands. Start it with its ` +
-        "data directory, or empty this directory and let a new id take the member's place: with join and replaces (metalraft replace)" +
-        (isRestoring ? `, and without restore. ${REFUSED_RESTORE_HINT}` : ""),
+      `member ${id} has run before, and its data is gone: ${evidence}. Under the same id it could undo acknowledged ` +
+        "commands. Start it with its data directory, or empty this directory and let a new id take the member's " +
+        `place: ${howToReplace}`,
     );
   }
 }
@@ -279,7 +281,10 @@ export class Roster {
     const { id, record, signal } = this.#context;
     this.#admission.refuse();
     if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
-    throw new LostDataError(id, `member ${peer} knows this id with a different data directory`, this.isRestoring);
+    const evidence = `member ${peer} knows this id with a different data directory`;
+    if (this.#node === undefined) throw new LostDataError(id, evidence, "change the members of each of its groups");
+    const withoutRestore = this.isRestoring ? `, and without restore. ${REFUSED_RESTORE_HINT}` : "";
+    throw new LostDataError(id, evidence, REPLACE_HINT + withoutRestore);
   }
 
   #reportMissing(missing: readonly NodeId[]): void {

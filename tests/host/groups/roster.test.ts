@@ -25,6 +25,7 @@ async function expectRefused(cluster: GroupCluster, id: number): Promise<void> {
   expect(cluster.failures.splice(0)[0]).toMatchObject({ cause: expect.any(LostDataError) });
   expect(part.host.node(1)?.status).toMatchObject({ term: 0, lastIndex: 0 });
   await expect(cluster.add(part, 9)).rejects.toThrow(LostDataError);
+  await expect(cluster.add(part, 9)).rejects.toThrow("change the members of each of its groups");
   await cluster.stop(id);
 }
 
