@@ -4,7 +4,6 @@
  */
 
 import { randomBytes } from "node:crypto";
-import timers from "node:timers/promises";
 import { expectObject, expectWhole } from "../base/checks.js";
 import { expectKnownFields } from "../machine/machine.js";
 import {
@@ -253,7 +252,8 @@ export class BoardCalls {
         if (!(error instanceof RaftError && (error.definite || isRepeatable))) throw error;
         progress.lastError = error;
       }
-      await timers.setTimeout(RETRY_MS);
+      // The global timer, like that of the time limit, so that both follow a virtual clock.
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
     throw progress.lastError;
   }

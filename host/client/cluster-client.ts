@@ -261,7 +261,8 @@ export class ClusterClient<Response extends NodeResponse = NodeResponse> {
       const left = deadline - performance.now();
       if (!mayPass || signal?.aborted === true || left <= pauseAfter(rounds) + minTimeOf(asked)) return reply;
       if (skipped === 0 && (await this.#onRetry(reply, left, signal))) continue;
-      await timers.setTimeout(pauseAfter(rounds));
+      // The global timer, which follows a virtual clock.
+      await new Promise((resolve) => setTimeout(resolve, pauseAfter(rounds)));
     }
   }
 
