@@ -188,7 +188,7 @@ export class Deduplication {
   /** The stored response to a keyed command that has run with this input and caller. Changes nothing. */
   recall(entry: Entry): Uint8Array | undefined {
     const { hash, key: given } = keyFieldsOf(entry);
-    const key = [given, otherFormOf(given)].find((form) => this.#tableWith(form)) ?? given;
+    const key = this.#storedFormOf(given);
     const admission = this.#tableWith(key)?.admit(key, identityOf(entry, hash), 0);
     return admission?.kind === "answered" ? admission.response : undefined;
   }
@@ -205,8 +205,7 @@ export class Deduplication {
       table.expire(now);
       if (table.size === 0) this.#keys.delete(each);
     }
-    const forms = clusterVersion < ClusterVersion.CALLERS ? [given] : [given, otherFormOf(given)];
-    const key = forms.find((form) => this.#tableWith(form)) ?? given;
+    const key = clusterVersion < ClusterVersion.CALLERS ? given : this.#storedFormOf(given);
     const known = this.#tableWith(key);
     if (known === undefined && isOff) return { entry: { ...entry, key: given, body: inputOf(entry) }, keep() {} };
     if (known === undefined && !hasRoom) {
@@ -219,6 +218,11 @@ export class Deduplication {
       this.outcomeBytes.set(entry.name, Math.max(length, DECAY * (this.outcomeBytes.get(entry.name) ?? 0)));
     if (admission.kind === "answered") measure(admission.response);
     return decisionOf(admission, { ...entry, key: given, body: inputOf(entry) }, measure);
+  }
+
+  /** The form of a key that a table has, or else the given one. */
+  #storedFormOf(given: string): string {
+    return [given, otherFormOf(given)].find((form) => this.#tableWith(form)) ?? given;
   }
 
   #tableWith(key: string): KeyTable | undefined {
