@@ -21,6 +21,8 @@ const RARE_SEEDS = [
   3372,
   // A switch overtakes a withdrawal.
   339201172,
+  // A board waits at a switch, while the operator has the version after it.
+  412500647,
 ];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */

@@ -79,7 +79,9 @@ int flash(board *own, uint32_t version) {
   /* An initial member keeps its first state once it has a term, even without an entry. */
   const int has_log = raft(own)->last > 0 || (raft(own)->term > 0 && raft(own)->members > 0);
   const int has_older_log = has_log && (version_of(own) + 1 < version || own->node.upgrade.needs_snapshot);
-  if (has_older_log && !own->node.deployment.is_stalled) return 0;
+  /* A board that waits at a switch still runs the machine of its log. One that waits at a snapshot has lost it. */
+  const int has_lost_machine = own->node.deployment.is_stalled && own->node.deployment.switch_index == 0;
+  if (has_older_log && !has_lost_machine) return 0;
   switch_off(own, 500);
   own->image = version;
   if (version > world.flashed) world.flashed = version;
