@@ -79,10 +79,14 @@ export async function migrate(task: Task): Promise<void> {
 function slowly({ world }: Task, ms: number): LedgerCode["migration"] {
   /** The processes that have passed while no member had the faulty release, whose failure voids a result. */
   const passed = new WeakSet<object>();
+  /** A late message of the faulty release voids a result too, so each process may then repeat its rehearsal once. */
+  const excused = new WeakSet<object>();
+  const mayBeLate = world.settings.faults.has("delay") || world.settings.faults.has("duplicate");
   return ({ isActivation, member }) => {
     const { running, up } = world.hosts[member - 1] ?? {};
     if (up !== undefined && !isActivation) {
-      if (passed.has(up) && world.settings.replicas.isAimed !== true)
+      if (passed.has(up) && mayBeLate && !excused.has(up)) excused.add(up);
+      else if (passed.has(up) && world.settings.replicas.isAimed !== true)
         world.violate("migrations", `member ${member} repeats a rehearsal that it has passed`);
       if (world.members.every((host) => host.running === running)) passed.add(up);
     }

@@ -108,6 +108,17 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
   return isDone ? orders[0]?.from : undefined;
 }
 
+/** A source whose migration or replay has failed waits for the state of the members that wait for it. */
+function isStuck(source: LedgerHost): boolean {
+  return /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
+}
+
+/** Whether members wait for an earlier resync that only a new order can end. */
+function hasStuckOrder({ members }: Task["world"]): boolean {
+  const sources = members.map(({ up }) => up?.operations.parts.record.facts.resync?.from);
+  return members.some((host) => sources.includes(host.id) && host.up === undefined && isStuck(host));
+}
+
 /** Orders a resync, and waits until it is done. Returns its source, or undefined if the operator changed that. */
 async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): Promise<LedgerHost | undefined> {
   const { random, world } = task;
@@ -125,12 +136,10 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   if (random.oneIn(5)) source.stayDown(REQUEST_MS);
   // If the source is down or lost, the operator chooses another one, or waits for its return or its removal.
   const reorders = random.oneIn(2);
-  // A source whose migration or replay has failed waits for the state of the members that wait for it.
-  const isStuck = () => /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
   // A new member without a state is refused as the source, but a crash may take its copy after the order.
   const hasLostCopy = () => source.up !== orderedProcess && source.up?.unreadyReason?.includes("can send its state");
   const isWrong = () => source.up?.unreadyReason?.includes("previous");
-  const isUseless = () => (source.up ? isWrong() || hasLostCopy() : reorders || isStuck());
+  const isUseless = () => (source.up ? isWrong() || hasLostCopy() : reorders || isStuck(source));
   // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
   const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
   const isDone = () => completedSource(world.members) !== undefined && !world.members.some(isUnheard);
@@ -145,7 +154,7 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
 }
 
 /**
- * Waits until a notice says that the members differ, or until they are equal.
+ * Waits until a notice says that the members differ, until they are equal, or until a resync is stuck.
  * @param limit the reason for which no notice may come
  * @returns whether the members are equal
  */
@@ -161,6 +170,7 @@ async function awaitNotice(task: Task, kind: string | undefined, limit: () => Li
     await tend(task);
     await task.until(what, compare, REQUEST_MS);
     if (areEqual || (kind === undefined ? oracle.isNamed : oracle.told.has(kind))) return true;
+    if (hasStuckOrder(task.world)) return true;
     const met = areEqual === false ? limit() : undefined;
     if (met !== undefined) oracle.meet(met);
     return met !== undefined;
