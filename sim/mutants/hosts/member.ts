@@ -193,7 +193,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/member/list-check.ts",
     text: "if (await roster.isForeign(peer)) return this.#foundForeign(peer);",
     instead: "await roster.isForeign(peer);",
-    ...SERVER_WORLDS,
+    tests: ["tests/host/member/list-check.test.ts"],
   },
   {
     name: "member-ignores-options",

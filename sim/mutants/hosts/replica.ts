@@ -62,7 +62,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/transport/cluster-identity.ts",
     text: "provisional | (drawn & LOWER_HALF)",
     instead: "provisional",
-    ...FOUND_BY_REPLICAS,
+    tests: ["tests/host/transport/cluster-identity.test.ts"],
   },
   {
     name: "replica-restores-a-second-time",

@@ -139,7 +139,7 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     file: "host/port/cluster/administration.ts",
     text: "{ timeout, force, base }",
     instead: "{ timeout, force, base: Math.max(base, node.configuration().index) }",
-    ...FOUND_BY_SERVERS,
+    tests: ["tests/host/port/cluster/administration.test.ts"],
   },
   {
     name: "server-pod-deletes-good-copies",

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { Header, MessageKind } from "../../../host/core/abi.js";
 import { GatedTransport } from "../../../host/member/gate.js";
@@ -47,4 +48,29 @@ it("a lone member with a tolerated list hears no leader until it has added a pee
   transport.addPeer(2, "virtual:2");
   network?.message(append);
   expect(message).toHaveBeenCalledOnce();
+});
+
+it("a member stops if a tolerated stranger gets another identity after it has connected", async () => {
+  const listed = [1, 2, 3].map((id) => ({ id, address: `virtual:${id}` }));
+  const members = listed.slice(0, 1);
+  const stopped = new AbortController();
+  const timers: (() => void)[] = [];
+  const context = {
+    id: 1,
+    node: { configuration: () => ({ index: 5, members }), members: () => members, roles: () => 0 },
+    record: { facts: { hasLog: true, toleratedMembers: [2, 3] } },
+    transport: { addresses: { suggest: () => undefined } },
+    notice: () => undefined,
+    runtime: { after: (_: number, action: () => void) => timers.push(action) && (() => undefined) },
+    signal: stopped.signal,
+  };
+  const foreign = new Set<number>();
+  const list = new ListCheck(context as never, { listed, mayBeOutdated: true, onFailure: (why) => stopped.abort(why) });
+  await list.check([1], { announce: async () => undefined, isForeign: async (peer) => foreign.has(peer) });
+  await setImmediate();
+  expect(stopped.signal.aborted).toBe(false);
+  foreign.add(3);
+  for (const action of timers.splice(0)) action();
+  await setImmediate();
+  expect(stopped.signal.reason).toMatchObject({ message: expect.stringContaining("3 belongs to a second cluster") });
 });

@@ -1,6 +1,6 @@
-/** The administration on a leader that lags behind its own log. */
+/** The administration on a leader whose log moves on during a request. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   Administration,
   type AdministrationOptions,
@@ -36,4 +36,18 @@ test.each<[string, (administration: Administration, asked: Asked) => Promise<unk
   };
   const administration = new Administration(options as unknown as AdministrationOptions);
   await expect(act(administration, asked)).rejects.toMatchObject({ code: "no permission" });
+});
+
+test("a change names the configuration that it has edited, although another change has overtaken it", async () => {
+  const configuration = { index: 5, members: [] };
+  const reconfigure = vi.fn(async () => undefined);
+  const options = {
+    node: { status: {}, configuration: () => configuration, reconfigure },
+    router: { call: (work: Work<unknown>) => work.act(1000) },
+    expectCapable: async () => void configuration.index++,
+    now: () => 0,
+  };
+  const administration = new Administration(options as unknown as AdministrationOptions);
+  await administration.change({ request: {}, origin: { deadline: 1000 } } as Asked, () => []);
+  expect(reconfigure).toHaveBeenCalledWith([], expect.objectContaining({ base: 5 }));
 });

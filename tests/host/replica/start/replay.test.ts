@@ -11,20 +11,21 @@ import { journal, ledgers } from "../machines.js";
 import { Bundled } from "../upgrades/bundled.js";
 import { Deployment } from "../upgrades/deployment.js";
 
-/** Stores whether a line was added by the first member's program, so that member 1 differs from all others. */
-function programOf(id: number): Machine {
+/** Stores the number of the program, so that members with different programs differ. */
+function programOf(number: number): Machine {
   return defineMachine({
     name: "notes",
-    initial: (): boolean[] => [],
-    commands: { add: (state: boolean[]) => void state.push(id === 1), pad() {} },
+    initial: (): number[] => [],
+    commands: { add: (state: number[]) => void state.push(number), pad() {} },
     queries: { state: (state) => state },
   }) as Machine;
 }
 
 describe("the source of a resync that restarts before its snapshot", () => {
-  async function orderResync(members = 3) {
+  /** By default, all members differ. Member 1, the source, then takes commands, because it has the lowest id. */
+  async function orderResync(members: number, programs = members) {
     const cluster = new Deployment(members);
-    for (const id of cluster.ids) await cluster.start(programOf(id), id);
+    for (const id of cluster.ids) await cluster.start(programOf(Math.min(id, programs)), id);
     await cluster.until(() => cluster.member(1).isReady);
     const { node, operations } = cluster.member(1) as unknown as RunningReplica;
     if (!node.isLeader) await cluster.settle(cluster.member(cluster.member(1).leader).node.transfer(1));
@@ -43,11 +44,12 @@ describe("the source of a resync that restarts before its snapshot", () => {
   }
 
   it("saves the state with the disputed command, which no later member can then run", async () => {
-    const cluster = await orderResync();
+    // The other two members outvote the source.
+    const cluster = await orderResync(3, 2);
     const { applied } = cluster.member(1).node.status;
     await restartSource(cluster);
     expect(cluster.member(1).node.status.snapshotIndex).toBeGreaterThanOrEqual(applied);
-    expect(await cluster.queryAll("state")).toEqual(Array(3).fill([true]));
+    expect(await cluster.queryAll("state")).toEqual(Array(3).fill([1]));
   });
 
   // Among three members, another leader would commit with the source alone.
@@ -63,7 +65,7 @@ describe("the source of a resync that restarts before its snapshot", () => {
     const mayCampaign = (id: number) => (id === 1) === (leader === "the source");
     cluster.drops = (from, _, bytes) => bytes[Header.kind] === MessageKind.VOTE_REQUEST && !mayCampaign(from);
     await restartSource(cluster);
-    expect(await cluster.queryAll("state")).toEqual(Array(members).fill([true]));
+    expect(await cluster.queryAll("state")).toEqual(Array(members).fill([1]));
   });
 });
 
