@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- --stalls [--mb N,N]`: the longest wait of a command while a member compares its state, and while it takes a snapshot.
  * The state has rows of 100 bytes, in memory and in SQLite. One durable member runs one command at a time.
- * With `--strict`: the rate of commands of a strict SQLite machine, beside that of a machine without a digest.
+ * With `--rate`: a SQLite machine's rate of commands during a comparison, as a share of its usual rate.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -36,14 +36,13 @@ function inMemory(rows: number) {
   });
 }
 
-function inSqlite(rows: number, strict = true) {
+function inSqlite(rows: number) {
   const Driver = loadDriver();
   const numbers = `WITH RECURSIVE c(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM c WHERE id < ${rows})`;
   return defineDurableMachine({
     name: "rows",
     ...sqliteStore((file) => new Driver(file)),
     initial: (db) => db.exec("CREATE TABLE t (id, body)"),
-    strict,
     commands: {
       fill: (db) => void db.exec(`${numbers} INSERT INTO t SELECT id, printf('%088d', id) FROM c`),
       touch: (db) => void db.exec("UPDATE t SET id = id + 1 WHERE rowid = 1"),
@@ -139,17 +138,12 @@ async function rateDuring({ commands }: Replica, work: Promise<unknown>): Promis
   return (1e6 * count) / (system + user);
 }
 
-async function costOfStrict(plain: Replica, strict: Replica, compare: () => Promise<void>): Promise<string[]> {
-  const best = { plain: 0, strict: 0 };
-  for (let round = 0; round < 10; round++) {
-    best.plain = Math.max(best.plain, await rateDuring(plain, sleep(500)));
-    best.strict = Math.max(best.strict, await rateDuring(strict, sleep(500)));
-  }
+async function costOfComparison(replica: Replica, compare: () => Promise<void>): Promise<string[]> {
+  let usual = 0;
+  for (let round = 0; round < 10; round++) usual = Math.max(usual, await rateDuring(replica, sleep(500)));
   const begun = performance.now();
-  const during = await rateDuring(strict, compare());
-  return [best.strict / best.plain, during / best.plain, (performance.now() - begun) / 1000].map((value) =>
-    value.toFixed(2),
-  );
+  const during = await rateDuring(replica, compare());
+  return [during / usual, (performance.now() - begun) / 1000].map((value) => value.toFixed(2));
 }
 
 function printLine(name: string, cells: readonly string[]): void {
@@ -157,16 +151,13 @@ function printLine(name: string, cells: readonly string[]): void {
 }
 
 await runBenchmark(async () => {
-  const { values } = parseArgs({ options: { mb: { type: "string", default: "10,100" }, strict: { type: "boolean" } } });
+  const { values } = parseArgs({ options: { mb: { type: "string", default: "10,100" }, rate: { type: "boolean" } } });
   const sizes = values.mb.split(",").map(Number);
   if (!sizes.every((mb) => mb > 0)) throw new BenchError(`--mb is ${values.mb}: give numbers above 0, such as 10,100`);
-  if (values.strict === true) {
-    printLine("rate with strict / without", ["usually", "in a comparison", "which takes s"]);
-    for (const mb of sizes) {
-      const beside = (plain: Replica) =>
-        withReplica(inSqlite(mb * ROWS_PER_MB), (strict, compare) => costOfStrict(plain, strict, compare));
-      printLine(`SQLite, ${mb} MB`, await withReplica(inSqlite(mb * ROWS_PER_MB, false), beside));
-    }
+  if (values.rate === true) {
+    printLine("rate of commands / usual rate", ["in a comparison", "which takes s"]);
+    for (const mb of sizes)
+      printLine(`SQLite, ${mb} MB`, await withReplica(inSqlite(mb * ROWS_PER_MB), costOfComparison));
     return undefined;
   }
   printLine("longest wait in ms (CPU time)", ["comparison", "snapshot"]);
