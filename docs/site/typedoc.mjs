@@ -4,5 +4,8 @@ const base = process.env["SITE_BASE"] ?? "/";
 
 export default {
   extends: "../../typedoc.json",
-  navigationLinks: { Manual: `${base}docs/README.html`, "What 1.0 promises": `${base}docs/reference/stability.html` },
+  navigationLinks: {
+    Manual: `${base}docs/README.html`,
+    "What releases promise": `${base}docs/reference/stability.html`,
+  },
 };
