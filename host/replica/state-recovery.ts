@@ -20,7 +20,8 @@ export interface StateRecoveryOptions {
 
 function hintForLostMigration(index: number): string {
   return (
-    "start a member on which it has passed. If all of those are lost, give up the commands since the activation: " +
+    "start a member on which it has passed. If a resync is pending, order a new one from that member. " +
+    "If all such members are lost, give up the commands since the activation: " +
     "start all members with the previous release, empty directories and the option restore, after this command: " +
     `metalraft inspect DIRECTORY --machine PREVIOUS --until ${index - 1} --backup before.backup`
   );

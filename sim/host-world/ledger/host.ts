@@ -399,7 +399,7 @@ export class LedgerHost extends ReplicaHost {
     const hasPassed = ({ view }: LedgerHost) => (view?.shape ?? 0) > (this.replica?.version ?? 0);
     const isLostWithThem =
       world.hosts.some(hasPassed) && !world.hosts.some((each) => each.state !== "retired" && hasPassed(each));
-    if (isLostWithThem && message.includes("If all of those are lost"))
+    if (isLostWithThem && message.includes("If all such members are lost"))
       world.endAt("every migrated member is lost before another member has copied its state");
     if (message.includes("has peers, but its settings name none")) {
       this.listed = undefined;
