@@ -111,10 +111,15 @@ export class EventStream {
     response.write(`event: ${SLOW_EVENT}\ndata: ${format.eventData(encodeData(this.maxDelay))}\n\n`);
   }
 
-  /** Ends the stream, and asks the client to open it again. */
+  /**
+   * Ends the stream, and asks the client to open it again. Only the events that are queued by now go first: a result
+   * that was broken off would start anew, and might never get through a slow link.
+   */
   renew(): void {
-    if (this.#isWritable) this.context.response.write(`event: ${RENEW_EVENT}\ndata:\n\n`);
-    this.end();
+    this.#sending = this.#sending.then(() => {
+      if (this.#isWritable) this.context.response.write(`event: ${RENEW_EVENT}\ndata:\n\n`);
+      this.end();
+    });
   }
 
   /** Ends the stream's queries, and the response if it has begun. It does not wait for a slow reader. */

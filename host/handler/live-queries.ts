@@ -20,6 +20,8 @@ const MAX_SLOW_HEARTBEATS = 12;
 /** The least ms until a stream must be authorized again. Jitter is added, to spread the renewals. */
 const RENEWAL_MS = 45_000;
 const RENEWAL_JITTER_MS = 14_000;
+/** The ms after which a stream is broken off, if its reader has still not taken the results from before its renewal. */
+const MAX_LIFETIME_MS = 300_000;
 
 /** Authorizes a live query, and subscribes to it until the signal is aborted. */
 export type Subscribe = (
@@ -168,9 +170,11 @@ export class LiveQueries {
     if (!renews) return cancelHeartbeat;
     const lifetime = RENEWAL_MS + Math.floor(runtime.random() * RENEWAL_JITTER_MS);
     const cancelRenewal = runtime.after(lifetime, () => stream.renew());
+    const cancelEnd = runtime.after(MAX_LIFETIME_MS, () => stream.end());
     return () => {
       cancelHeartbeat();
       cancelRenewal();
+      cancelEnd();
     };
   }
 }

@@ -52,6 +52,37 @@ describe("a stream", () => {
     expect(await clock.settle(streams)).toEqual(Array(2).fill({ found: ["", "renew"], minutes: 1 }));
   });
 
+  describe("whose reader is behind at its renewal", () => {
+    const QUERIES = 10;
+    async function fallBehind() {
+      const clock = new VirtualClock(500);
+      onTestFinished(() => clock.close());
+      const { post, replica, running } = await serve("callHandler", { authorize: () => true });
+      const response = await post("watch/@many", streamOf(...Array(QUERIES).fill(["padded", 20_000])));
+      await clock.sleep(60_000);
+      return { clock, replica, response, running };
+    }
+
+    it("delivers the results from before, and no later one", async () => {
+      const { clock, replica, response } = await fallBehind();
+      await clock.settle(replica.commands.write("too late"));
+      const found: string[] = [];
+      const read = async () => {
+        for await (const { event, value } of eventsIn(response)) found.push(event || String(value).charAt(0));
+      };
+      await clock.settle(read());
+      expect(found).toEqual([...Array(QUERIES).fill("0"), "renew"]);
+    });
+
+    it("is broken off after five minutes", async () => {
+      const { clock, running } = await fallBehind();
+      await clock.sleep(230_000);
+      expect(running.calls.stats().liveQueries).toBe(QUERIES);
+      await clock.sleep(11_000);
+      expect(running.calls.stats().liveQueries).toBe(0);
+    });
+  });
+
   it("that is not read is charged for each result that waits, and then delivers the latest ones", async () => {
     const { budget, post, replica } = await serve("callHandler");
     const MIB = 1 << 20;
