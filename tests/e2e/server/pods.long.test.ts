@@ -150,10 +150,13 @@ test("a scale-down keeps the majority when all pods end at once, and when the fi
 
 test("after two lost volumes, the third is recovered and the other pods join it", async () => {
   const pods = await threePods();
+  const [id = ""] = readdirSync(pods.volume(2));
+  const data = join(pods.volume(2), id);
+  // A new node assumes users until its leader denies them, and a recovery would then need --without-login.
+  await expect.poll(() => readdirSync(data)).not.toContain("users");
   await pods.scale(0);
   for (const ordinal of [0, 1]) rmSync(pods.volume(ordinal), { recursive: true });
-  const [id = ""] = readdirSync(pods.volume(2));
-  const recover = ["recover", "--data", join(pods.volume(2), id), "--members", `${id}=${pods.addresses(2)}`, "--yes"];
+  const recover = ["recover", "--data", data, "--members", `${id}=${pods.addresses(2)}`, "--yes"];
   expect((await runCli(recover)).code).toBe(0);
   await pods.scale(3);
   await pods.voters(3);

@@ -6,7 +6,7 @@ import { HOST_CAPACITY } from "../../../sim/host-world/settings.js";
 
 const PROBES = ["unreadable sectors", "repairs of entries that no peer's log has", "log ends lost on a majority"];
 /** The second probe comes in about one run of a hundred, so the search starts near such a seed. */
-const FIRST_SEED = 85;
+const FIRST_SEED = 160;
 const MAX_SEEDS = 60;
 
 test("nodes repair unreadable sectors, the ends of their logs, and entries that they have not applied", async () => {

@@ -168,3 +168,6 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     /no former leader writes.*(stands still|time of day jumps ahead)/s,
   ],
 ];
+
+/** Only about one run in twenty shows this bug, so it gets the number that the reference recommends. */
+export const MORE_RUNS: Record<string, { runs: number }> = { "a program outlasts its lease": { runs: 100 } };

@@ -6,14 +6,12 @@ import type { Machine } from "../../../host/index.js";
 import { type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { byExtent, exhaustiveTest, INCLUDES_ALL_TIER } from "../../support/extent.js";
-import { BUGGY, CORRECT } from "./catalog.js";
+import { BUGGY, CORRECT, MORE_RUNS } from "./catalog.js";
 import type { Subject } from "./machines.js";
 import { reports } from "./programs.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
 const RUNS = Number(process.env["METALRAFT_RUNS"] ?? byExtent({ quick: 2, all: 15 }));
-/** Only about one run in twenty shows this bug, so it gets the number that the reference recommends. */
-const MORE_RUNS: Record<string, { runs: number }> = { "a program outlasts its lease": { runs: 100 } };
 const NAMES = ["treasury", "ada", "bob"];
 
 /** A machine of docs/examples/. It imports the built package. */

@@ -7,7 +7,7 @@ import { defineMachine } from "../../../host/index.js";
 import { type Generator, Random, type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { INCLUDES_ALL_TIER, INCLUDES_LONG_TIER, longTest } from "../../support/extent.js";
-import { BUGGY, CORRECT } from "./catalog.js";
+import { BUGGY, CORRECT, MORE_RUNS } from "./catalog.js";
 import { bank, queue } from "./machines.js";
 import { BRIEF, exampleOf, failureOf, none } from "./support.js";
 
@@ -31,7 +31,9 @@ describe("a bug", () => {
   it.each(BUGGY.filter(([name]) => INCLUDES_LONG_TIER || !SLOW.test(name)))(
     "is found and explained: %s",
     async (name, subject, message) => {
-      const failure = await failureOf(subject()(!INCLUDES_ALL_TIER && IN_MODEL.test(name) ? BRIEF : {}));
+      const failure = await failureOf(
+        subject()(!INCLUDES_ALL_TIER && IN_MODEL.test(name) ? BRIEF : { ...MORE_RUNS[name] }),
+      );
       expect(failure.message).toMatch(message);
       const example = exampleOf(failure);
       if (Array.isArray(example)) return;
