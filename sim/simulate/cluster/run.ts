@@ -145,6 +145,7 @@ class Run {
       if (old.length > 0) this.#lastUpgradeAt = world.milliseconds;
     }
     if (!(await this.#comeToRest())) return;
+    await this.#compareDigests();
     this.#queryAllMembers();
     if (!(await this.#comeToRest())) return;
     clients.checkRefused();
@@ -161,6 +162,21 @@ class Run {
     return (
       (await this.#world.finish(() => this.#clients.pending() ?? this.#programs.pending() ?? upgrading())) !== undefined
     );
+  }
+
+  /** Has the members compare a machine's own digest, because a short run may end before their first comparison. */
+  async #compareDigests(): Promise<void> {
+    const { digest, isDurable } = this.simulation.machine;
+    const world = this.#world;
+    const leader = world.leader();
+    if (!isDurable || digest === undefined || digest.isImplicit === true || leader === undefined) return;
+    let isDone = false;
+    const compare = async () => {
+      await leader.node.compareStates();
+      isDone = true;
+    };
+    world.spawn(compare());
+    while (!isDone && world.leader() === leader && (await world.step()));
   }
 
   /** Checks the conditions of `atEnd`, with extra time for one that may only need it, such as "every mail is sent". */
