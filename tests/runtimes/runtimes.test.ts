@@ -32,8 +32,8 @@ const SUITES_TIMEOUT = 2_400_000;
 
 /** By runtime, a pattern for the titles of the tests that cannot run there. */
 const LEFT_OUT: Readonly<Record<string, string>> = {
-  // It lacks the cipher of encrypted datagrams, and ignores --max-old-space-size, which the test of a full heap needs.
-  Bun: "(udp with a key|a send that fills the heap)",
+  // It lacks the cipher of encrypted datagrams, which the first three need, and ignores --max-old-space-size.
+  Bun: "(udp with a key|stays a learner, and serves calls|machine serve keeps its id|a send that fills the heap)",
   // It refuses the flag of Node's permission model, with which the test forbids threads.
   Deno: "where no thread can be started",
 };

@@ -8,7 +8,7 @@ import { defineMachine, type ReplicaOptions, startReplica } from "../../../host/
 import { type ServeReplicaOptions, serveReplica } from "../../../host/server/index.js";
 import { ignorePauses, until } from "../../support/clocks.js";
 import { longTest } from "../../support/extent.js";
-import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { journal } from "../replica/machines.js";
 
@@ -101,7 +101,10 @@ describe("serveReplica", () => {
     await leader.commands.add("one");
     await expect(leader.commands.refuse()).rejects.toThrow("not today");
     await get("/nothing");
-    const text = await metrics();
+    const text = await eventually("the cluster's identity", async () => {
+      const samples = await metrics();
+      return samples.includes("\nmetalraft_cluster_identity") ? samples : undefined;
+    });
     const files = readdirSync("host/deploy", { recursive: true, encoding: "utf8" }).filter((name) =>
       /\.(json|yaml)$/.test(name),
     );
