@@ -10,9 +10,11 @@
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
 #define KEEPS_IDENTITY 1u
 #define CLOCK_IS_SETTLED 2u
+#define ENDS_WITH_ROOM 4u
 #define AT_TIMES (HELLO_BYTES + 1u)
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
+#define AFTER_FILES (AT_FILES + MR_FILES_BYTES)
 /* One of so many messages has a hello: to a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
 #define REFRESH_INTERVAL 16u
 /* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
@@ -38,15 +40,17 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
   mr_clock_show(node, payload + AT_TIMES);
-  payload[HELLO_BYTES] = KEEPS_IDENTITY | (mr_clock_is_settled(node) ? CLOCK_IS_SETTLED : 0);
+  payload[HELLO_BYTES] = KEEPS_IDENTITY | ENDS_WITH_ROOM | (mr_clock_is_settled(node) ? CLOCK_IS_SETTLED : 0);
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
   rpc.length = node->upgrade.has_next ? AT_FILES : node->options.machine->extension != NULL ? AT_NEXT : AT_TIMES;
   if (mr_version_is_deployable(node)) {
     mr_needs_show(node, payload + AT_FILES);
-    rpc.length = MR_HELLO_BYTES;
+    rpc.length = AFTER_FILES;
   }
+  mr_put_u32(payload + rpc.length, node->log.entry_limit);
+  rpc.length += MR_ROOM_BYTES;
   mr_wire_send_rpc(node, &rpc);
 }
 
@@ -76,9 +80,11 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
+  const int has_room = rpc->length >= AT_TIMES + MR_ROOM_BYTES && (rpc->payload[HELLO_BYTES] & ENDS_WITH_ROOM) != 0;
+  hello->room = has_room ? mr_get_u32(rpc->payload + rpc->length - MR_ROOM_BYTES) : UINT32_MAX;
   mr_version_compare(node, rpc->payload + 4, rpc->length >= AT_FILES ? rpc->payload + AT_NEXT : NULL, hello);
   /* A refusal that ends by itself is not logged. */
-  if (rpc->length >= MR_HELLO_BYTES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
+  if (rpc->length >= AFTER_FILES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
   if (matches(node, hello)) {
     hello->is_reported = 0;
     if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES, rpc->payload[HELLO_BYTES] & CLOCK_IS_SETTLED);
@@ -133,3 +139,10 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer) {
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer) { return entry_of(node, peer)->has_next_machine; }
 
 uint32_t mr_hello_version(mr_node *node, uint32_t peer) { return entry_of(node, peer)->version; }
+
+uint32_t mr_hello_room(const mr_node *node, uint32_t peer) {
+  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
+    if (node->hellos[i].id == peer) return node->hellos[i].room;
+  }
+  return 0;
+}

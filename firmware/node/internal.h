@@ -53,10 +53,11 @@ static inline const mr_versions *mr_machine_versions(const mr_node *node) {
 
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
 
-/* The times and the files in a hello, and its longest payload (rpc.h). */
+/* The times, the files and the log's room in a hello, and its longest payload (rpc.h). */
 #define MR_CLOCK_BYTES 16u
 #define MR_FILES_BYTES (21u + 2u * METALRAFT_SHA256_BYTES)
-#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u + MR_CLOCK_BYTES + MR_FILES_BYTES)
+#define MR_ROOM_BYTES 4u
+#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u + MR_CLOCK_BYTES + MR_FILES_BYTES + MR_ROOM_BYTES)
 
 /* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
 #define MR_RPC_REPEAT 150u
@@ -73,6 +74,10 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
 /* The bytes of entries that a new log must have room for. */
 uint32_t mr_room_minimum(const metalraft_plan *plan);
+/* The bytes of entries that all members have room for. */
+uint32_t mr_room_of_cluster(const mr_node *node);
+/* Asks the members whose room is not known. */
+void mr_room_ask(mr_node *node);
 /*
  * Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes
  * due.
@@ -198,6 +203,8 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
 /* The version of the machine that a peer runs; 0 if it has not shown one. */
 uint32_t mr_hello_version(mr_node *node, uint32_t peer);
+/* The bytes of entries that a peer's log has room for: 0 until its hello has come, UINT32_MAX if that names none. */
+uint32_t mr_hello_room(const mr_node *node, uint32_t peer);
 
 /* machine/duties.c */
 

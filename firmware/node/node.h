@@ -132,6 +132,8 @@ typedef struct mr_hello {
   uint8_t sent_to_refresh;
   /* The version of its machine; 0 if it has not shown one. */
   uint32_t version;
+  /* See mr_hello_room. */
+  uint32_t room;
   /* Its date less the platform's clock; 0 if it has no date. */
   uint64_t date_offset;
 } mr_hello;

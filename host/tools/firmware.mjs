@@ -135,6 +135,7 @@ function posix(engine) {
       "metalraft-identity-test",
       "metalraft-join-test",
       "metalraft-late-snapshot-test",
+      "metalraft-room-test",
       "metalraft-routes-test",
       "metalraft-sealed-test",
       "metalraft-switch-test",

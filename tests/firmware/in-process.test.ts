@@ -106,6 +106,17 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
     ]);
   });
 
+  it.skipIf(!existsSync(fileOf("room")))("take snapshots as often as the smallest log needs, and no more", () => {
+    expect(run("room").stdout.split("\n")).toEqual([
+      "a small board that has lagged commits: 1",
+      "a small board that starts late commits: 1",
+      "snapshots among equals: 0",
+      // The first hello between two followers only begins their handshake.
+      "snapshots among equals with a key: 1",
+      "",
+    ]);
+  });
+
   it.skipIf(!existsSync(fileOf("history")))("stop at a leader with another history, and confirm no read", () => {
     expect(run("history").stdout.split("\n")).toEqual([
       "a shorter log: stopped, 0 reads",

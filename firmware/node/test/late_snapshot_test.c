@@ -21,11 +21,11 @@ enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
  * that are kept after it and the two batches that its index may lie before; fewer than are held up.
  */
 #define MISSING (CLUSTER_KEPT + 2 * BATCH + 1)
-/* The leader's flash is so small that it takes a snapshot about every hundred entries, the others every 256. */
+/* The leader's flash is so small that a snapshot is due about every hundred entries. */
 #define LEADER_SECTORS 14u
 /* Heartbeats until what has to come has come: a bound. */
 #define TIMEOUT 100u
-/* Batches until all have the snapshots that they should have: a bound, of three times the 256 entries. */
+/* Batches until all have the snapshots that they should have: a bound. */
 #define MAX_BATCHES 192u
 
 static int failures;
@@ -89,6 +89,9 @@ static void start_boards(void) {
     if (i == MAX_BATCHES) cluster_give_up("the boards take no snapshots");
     propose_batch();
   }
+  /* One board takes its next snapshot now, so that it is not due at the same time as the leader's. */
+  cluster_board(LATE)->needs_room = 1;
+  cluster_tick(LATE);
 }
 
 /* The leader's next entries are held up before one board, until the leader has a snapshot and no longer has in memory what

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "bytes.h"
+#include "internal.h"
 #include "story.h"
 
 /*
@@ -138,12 +139,23 @@ static void join_late(void) {
   AWAIT(story_says(4, "members", "4 voter") && story_agree(1, 4));
 }
 
-/* The leader has no snapshot yet, so the joiner fills its log several times before an entry names any member. */
+static void fill_joiners_log(uint32_t to, const uint8_t *bytes, uint32_t length) {
+  (void)bytes, (void)length;
+  if (to == 4 && cluster_board(4)->core.state->members == 0) cluster_board(4)->needs_room = 1;
+}
+
+/*
+ * The leader has no snapshot yet, so the joiner fills its log several times before an entry names any member. A Node
+ * member would lead so. A board would take a snapshot for a small log, so this one is large, and only seems full.
+ */
 static void join_without_members(void) {
   start_three(CLUSTER_SECTORS);
   cluster_switch_off(3);
   for (uint32_t i = 0; i < 200; i++) EXPECT(put(1, "a", 200) == MR_KV_APPLIED);
-  cluster_start(4, 0, STORE_SECTORS);
+  cluster_start(4, 0, CLUSTER_SECTORS);
+  mr_hello_send(cluster_board(4), 1);
+  cluster_settle();
+  cluster_listen(fill_joiners_log);
   cluster_cut_power(4, 200);
   EXPECT(story_says(1, "add 4 d:1", "ok"));
   AWAIT(!cluster_has_power(4));

@@ -17,8 +17,6 @@ const DEFAULT_RUNS = 150;
 const RARE_SEEDS = [
   // After a switch, a bare majority needs a voter with an empty log: an initial member, and two that were added.
   230, 478, 2086,
-  // A small log blocks a leader.
-  3372,
   // A switch overtakes a withdrawal.
   339201172,
   // A board waits at a switch, while the operator has the version after it.

@@ -6,6 +6,7 @@
  *
  * With a `.wasm` machine, | u64 clock | u64 date | follows, and before a switch the SHA-256 of the next machine's name.
  * With a key, that or zeros, and then the member's files (host/boards/deployment/files-format.ts).
+ * A board appends the room in its log as a u32, which is too short to be taken for any of these parts.
  */
 
 import { createHash } from "node:crypto";

@@ -27,7 +27,6 @@ static void log_line(void *context, const char *line) {
   board *own = context;
   if (!is_up(own) || own->hardware.host == 0) return;
   trace(own, "\"%s\"", line);
-  if (strstr(line, "too long for the room in the log") != NULL) own->lacked_room_at = board_time;
   count("rare paths: failed migrations", strstr(line, "the migration fails") != NULL);
   count("rare paths: members found at a new address", strstr(line, "found at another address") != NULL);
   count("rare paths: logs that wait for their file", strstr(line, "a machine that this board lacks") != NULL);

@@ -11,9 +11,8 @@
 #define RECOVERY_TIME 60000u
 #define MAX_DELAY 6000u
 #define CALL_TIME (8 * STEP)
-/* In ms: the bound on finding a member that has moved, and the time between two log lines about dropped datagrams. */
+/* In ms: the bound on finding a member that has moved. */
 #define SEARCH_TIME 2000u
-#define DROP_LOG_INTERVAL 10000u
 
 static int is_member(const board *own) { return mr_node_member(&leader()->node, own->id) != NULL; }
 
@@ -55,19 +54,6 @@ static void erase_stranded_boards(void) {
   }
 }
 
-/*
- * A restarted leader has forgotten what is committed, so a follower with a smaller partition may be unable to make room
- * for the entry that would settle it. The manual tells the operator to let another member lead.
- */
-static void switch_off_blocked_leader(void) {
-  board *head = leader();
-  if (head == NULL || raft(head)->commit >= raft(head)->term_index) return;
-  EACH_BOARD(each) {
-    const int is_smaller = each->node.log.entry_limit < head->node.log.entry_limit;
-    if (is_smaller && each->lacked_room_at + DROP_LOG_INTERVAL >= board_time) switch_off(head, 10000);
-  }
-}
-
 /* The first thing that keeps a board from rest; NULL if there is none. */
 static const char *unfinished(const board *own) {
   if (leader() == NULL || !is_up(own)) return "no leader is elected";
@@ -95,7 +81,6 @@ static void await_rest(void) {
     if (is_slow && leader_lacks_file()) deploy_flashed_file();
     if ((is_slow && leader_lacks_file()) || !world.has_key) finish_flashing();
     if (is_slow) erase_stranded_boards();
-    if (is_slow) switch_off_blocked_leader();
     pass(200);
     is_busy = 0;
     EACH_BOARD(each) {

@@ -52,8 +52,6 @@ typedef struct board {
   uint64_t starts_at;
   uint64_t ticks_at;
   uint64_t hangs_until;
-  /* When it last logged that its log has no room. */
-  uint64_t lacked_room_at;
   /* Until when its datagrams to each board are lost. */
   uint64_t cut_until[BOARDS];
   /* Whether the operator or a fault may have taken away the file that its snapshot needs. */
