@@ -19,7 +19,7 @@ function durable(send: () => unknown, initial: () => unknown = none) {
       store.index = index;
     },
     *snapshot() {},
-    restore() {},
+    restore: () => undefined,
     initial: async () => void (await initial()),
     commands: { keep: () => send() },
   });
