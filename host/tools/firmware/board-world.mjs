@@ -15,8 +15,8 @@ const VERSIONS = 6;
 const DEFAULT_RUNS = 150;
 /** Added unless --seed or --minutes is given. */
 const RARE_SEEDS = [
-  // After a switch, a bare majority needs a voter with an empty log: an initial member, and two that were added.
-  230, 478, 2086,
+  // After a switch, a bare majority needs a voter with an empty log.
+  230, 238, 622,
   // A switch overtakes a withdrawal.
   339201172,
   // A board waits at a switch, while the operator has the version after it.
