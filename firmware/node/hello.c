@@ -15,6 +15,8 @@
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
 #define AFTER_FILES (AT_FILES + MR_FILES_BYTES)
+/* Of mr_hello's room. It ends at 1 MiB, where the number of entries decides when a snapshot is due. */
+#define ROOM_UNIT 16u
 /* One of so many messages has a hello: to a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
 #define REFRESH_INTERVAL 16u
 /* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
@@ -81,7 +83,8 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
   const int has_room = rpc->length >= AT_TIMES + MR_ROOM_BYTES && (rpc->payload[HELLO_BYTES] & ENDS_WITH_ROOM) != 0;
-  hello->room = has_room ? mr_get_u32(rpc->payload + rpc->length - MR_ROOM_BYTES) : UINT32_MAX;
+  const uint32_t room = has_room ? mr_get_u32(rpc->payload + rpc->length - MR_ROOM_BYTES) / ROOM_UNIT : UINT16_MAX;
+  hello->room = (uint16_t)(room < UINT16_MAX ? room : UINT16_MAX);
   mr_version_compare(node, rpc->payload + 4, rpc->length >= AT_FILES ? rpc->payload + AT_NEXT : NULL, hello);
   /* A refusal that ends by itself is not logged. */
   if (rpc->length >= AFTER_FILES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
@@ -142,7 +145,7 @@ uint32_t mr_hello_version(mr_node *node, uint32_t peer) { return entry_of(node, 
 
 uint32_t mr_hello_room(const mr_node *node, uint32_t peer) {
   for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
-    if (node->hellos[i].id == peer) return node->hellos[i].room;
+    if (node->hellos[i].id == peer) return node->hellos[i].room * ROOM_UNIT;
   }
   return 0;
 }

@@ -74,10 +74,6 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
 /* The bytes of entries that a new log must have room for. */
 uint32_t mr_room_minimum(const metalraft_plan *plan);
-/* The bytes of entries that all members have room for. */
-uint32_t mr_room_of_cluster(const mr_node *node);
-/* Asks the members whose room is not known. */
-void mr_room_ask(mr_node *node);
 /*
  * Whether the log has room for so many further entries, with so many bytes in wire form. If not, a snapshot becomes
  * due.
@@ -203,7 +199,7 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
 /* The version of the machine that a peer runs; 0 if it has not shown one. */
 uint32_t mr_hello_version(mr_node *node, uint32_t peer);
-/* The bytes of entries that a peer's log has room for: 0 until its hello has come, UINT32_MAX if that names none. */
+/* The bytes of entries that a peer's log has room for: 0 until its hello has come, plenty if that names none. */
 uint32_t mr_hello_room(const mr_node *node, uint32_t peer);
 
 /* machine/duties.c */

@@ -130,10 +130,10 @@ typedef struct mr_hello {
   uint8_t sent;
   /* Messages to the peer while its hello needed refreshing. */
   uint8_t sent_to_refresh;
+  /* The room in its log, in units of 16 bytes. */
+  uint16_t room;
   /* The version of its machine; 0 if it has not shown one. */
   uint32_t version;
-  /* See mr_hello_room. */
-  uint32_t room;
   /* Its date less the platform's clock; 0 if it has no date. */
   uint64_t date_offset;
 } mr_hello;

@@ -16,32 +16,6 @@ uint32_t mr_room_minimum(const metalraft_plan *plan) {
   return 2 * (plan->uncommitted_bytes + plan->window_entries * RECORD_OVERHEAD);
 }
 
-static uint32_t id_of_member(const mr_node *node, uint32_t position) {
-  return mr_member_id(mr_configuration_at(mr_node_configuration(node), position));
-}
-
-/*
- * After a restart, a node only knows that its snapshot is committed. If it then leads, a follower must hold all later
- * entries before it can apply any. So the smallest log decides when snapshots are due, and a member that has not shown
- * its room may have the least.
- */
-uint32_t mr_room_of_cluster(const mr_node *node) {
-  uint32_t least = node->log.entry_limit;
-  for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint32_t id = id_of_member(node, i), shown = mr_hello_room(node, id);
-    const uint32_t room = shown != 0 ? shown : mr_room_minimum(&node->options.plan);
-    if (id != node->options.plan.id && room < least) least = room;
-  }
-  return least;
-}
-
-void mr_room_ask(mr_node *node) {
-  for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint32_t id = id_of_member(node, i);
-    if (id != node->options.plan.id && mr_hello_room(node, id) == 0) mr_hello_send(node, id);
-  }
-}
-
 int mr_room_reserve(mr_node *node, uint32_t count, uint32_t bytes) {
   const mr_flash_log *log = &node->log;
   const metalraft_node *state = node->core.state;
