@@ -15,7 +15,7 @@
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
 #define AFTER_FILES (AT_FILES + MR_FILES_BYTES)
-/* Of mr_hello's room. It ends at 1 MiB, where the number of entries decides when a snapshot is due. */
+/* A peer's room is kept in these units, up to 1 MiB. In larger logs, the number of entries makes a snapshot due. */
 #define ROOM_UNIT 16u
 /* One of so many messages has a hello: to a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
 #define REFRESH_INTERVAL 16u

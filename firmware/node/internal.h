@@ -199,7 +199,7 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
 /* The version of the machine that a peer runs; 0 if it has not shown one. */
 uint32_t mr_hello_version(mr_node *node, uint32_t peer);
-/* The bytes of entries that a peer's log has room for: 0 until its hello has come, plenty if that names none. */
+/* The bytes of entries that fit a peer's log: 0 until its hello has come, and about 1 MiB if that does not say. */
 uint32_t mr_hello_room(const mr_node *node, uint32_t peer);
 
 /* machine/duties.c */

@@ -32,8 +32,8 @@
  *                clock and u64 date, each 0 if unknown
  *                (machine/clock.c). Before a switch, SHA-256 of the
  *                next machine's name. With a key, that or zeros, and
- *                then its files (machine/needs.c). If that byte also
- *                has the bit 4, a last u32 is the room in its log
+ *                then its files (machine/needs.c). A board adds 4 to
+ *                that byte, and ends with a u32: the room in its log
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
  *   JOIN         the requester's address, and ",learner" if it        NOT_LEADER: the leader's address
  *                is not to get a vote
