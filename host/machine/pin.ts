@@ -33,11 +33,15 @@ export class Pin {
   isInUse = false;
   #streams: Partial<Record<RandomSource, Stream>> | undefined;
 
-  /** @param part tells the handlers of one entry apart, such as the migrations of two versions */
+  /**
+   * @param part tells the handlers of one entry apart, such as the migrations of two versions
+   * @param isExact whether the log has reached `ClusterVersion.EXACT`, so that whatever cannot be pinned must throw
+   */
   constructor(
     private readonly secret: string,
     private readonly origin: Origin,
     private part = "command",
+    readonly isExact = false,
   ) {}
 
   /** The entry's time, in whole ms since 1970. */

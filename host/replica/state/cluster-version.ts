@@ -18,9 +18,14 @@ export const ClusterVersion = {
    * are atomic by default.
    */
   PINNED: 6,
+  /**
+   * Commands in memory are atomic by default, and their outcomes cover what they wrote. A command fails if it cannot
+   * have the same effect on all members, or if its result cannot be returned.
+   */
+  EXACT: 7,
 } as const;
 
-export const NEWEST_CLUSTER_VERSION = ClusterVersion.PINNED;
+export const NEWEST_CLUSTER_VERSION = ClusterVersion.EXACT;
 
 /** The format of a snapshot at {@link ClusterVersion.BUNDLES} with rules of METALRAFT_SKIP. No cluster version is 5. */
 export const SNAPSHOT_WITH_RULES = 5;

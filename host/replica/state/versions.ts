@@ -200,6 +200,11 @@ export class Versions {
     return { version: this.#version, commands: [...this.#commands], ...code };
   }
 
+  /** Whether the log has reached {@link ClusterVersion.EXACT}. */
+  get isExact(): boolean {
+    return this.clusterVersion >= ClusterVersion.EXACT;
+  }
+
   /** Whether a command that throws is undone. */
   get isAtomic(): boolean {
     const { isAtomic, isAtomicByDefault } = this.#machine;
@@ -371,7 +376,8 @@ export class Versions {
 
   /** A new pin for one run of a handler; undefined below {@link ClusterVersion.PINNED}. A store may repeat a run. */
   pinOf(origin: Origin | undefined, part?: string): Pin | undefined {
-    return this.secret === undefined || origin === undefined ? undefined : new Pin(this.secret, origin, part);
+    if (this.secret === undefined || origin === undefined) return undefined;
+    return new Pin(this.secret, origin, part, this.isExact);
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */
