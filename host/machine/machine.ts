@@ -140,6 +140,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly codeDigest?: string;
   /** The digest of the bundle from which the machine was loaded. */
   readonly bundle?: string;
+  /** Whether that bundle was built by a release without `ClusterVersion.EXACT`. */
+  readonly isEarlierBundle?: boolean;
   /** Runs a handler with the clock and the randomness of a pin. Only the code of a bundle can follow one. */
   readonly withPin?: <Result>(pin: Pin, call: () => Result) => Result;
   /** Whether the machine keeps its state in a store of its own, such as a database. */

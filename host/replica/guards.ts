@@ -241,6 +241,10 @@ export class ProgramGuards {
     return time;
   }
 
+  raised(index: number): void {
+    if (index > this.#context.phases.logEnd) this.upgrades.reportRaise(index);
+  }
+
   activated(before: MachineVersion, index: number): void {
     if (before.version > 0 && index > this.#context.phases.logEnd) this.upgrades.reportActivation(before, index);
     const { bundle, version } = this.#context.interpreter.versions;

@@ -17,7 +17,6 @@ export type ReplicaNoticeKind =
   | "bundle-refused"
   | "bundle-damaged"
   | "commands-withdrawn"
-  | "atomic-by-default"
   | "programs-differ"
   | "sources-differ"
   | "previous-differs"

@@ -117,11 +117,11 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
 function complete(built: string, specifiers: readonly string[], entry: string): string {
   const rewritten = rewriteForPins(built);
   const code = rewritten ?? built;
-  const flag = rewritten === undefined ? "" : "module.exports.acceptsPins = true;\n";
+  const flags = `module.exports.isExact = true;\n${rewritten === undefined ? "" : "module.exports.acceptsPins = true;\n"}`;
   const isModule = /\.m[jt]s$/.test(entry) || nearestPackage(entry)?.["type"] === "module";
   const imports: Imports = { specifiers, isModule };
   const end = code.lastIndexOf("//# sourceMappingURL");
-  return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${flag}${code.slice(end)}`;
+  return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${flags}${code.slice(end)}`;
 }
 
 /** Placeholder files for the modules' directories: "src/../migrations" needs "src", and a manifest lists only files. */

@@ -32,6 +32,8 @@ interface Code {
   readonly imports?: Imports;
   /** Set if the code calls {@link Outside.standIn}. */
   readonly acceptsPins?: true;
+  /** Set if the release that has built the code knows `ClusterVersion.EXACT`. */
+  readonly isExact?: true;
 }
 
 /** The property `imports` of the function in machine.cjs: the outside modules to load before the code runs. */
@@ -94,7 +96,8 @@ export async function runBundle({ digest, files }: Bundle, directory: string, op
     const code = compile(resolve(directory, CODE));
     const machine = findMachine(await run(code, resolve(directory), application, entryPoints), name);
     if (machine === undefined) throw new Error("it exports no machine: export the result of defineMachine()");
-    return { ...(code.acceptsPins ? acceptingPins(machine) : machine), bundle: digest };
+    const pinned = code.acceptsPins ? acceptingPins(machine) : machine;
+    return { ...pinned, bundle: digest, isEarlierBundle: code.isExact !== true };
   } catch (cause) {
     const hint = isEarlier ? `. ${KEEP_HINT}` : "";
     throw new BundleLoadError(`the code of bundle ${digest} does not load: ${describeError(cause)}${hint}`, { cause });

@@ -20,7 +20,8 @@ export const ClusterVersion = {
   PINNED: 6,
   /**
    * Commands in memory are atomic by default, and their outcomes cover what they wrote. A command fails if it cannot
-   * have the same effect on all members, or if its result cannot be returned.
+   * have the same effect on all members, or if its result cannot be returned. A bundle that an earlier release
+   * has built runs without these rules.
    */
   EXACT: 7,
 } as const;

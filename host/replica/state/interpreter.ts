@@ -146,6 +146,8 @@ export interface InterpreterOptions extends VersionsOptions {
   readonly acceptsEdit?: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
   /** Called when an activation has been applied. `before` has the cluster version at that entry. */
   onActivated?(before: MachineVersion, index: number): void;
+  /** Called when an entry has raised the cluster version. */
+  onRaised?(index: number): void;
   /** Called before a snapshot or a peer's state at this index replaces a durable store. */
   beforeCopy?(index: number, version: number): Promise<void>;
   /** Called before a snapshot at this index replaces the state, while the old state is still whole. */
@@ -358,7 +360,9 @@ export class Interpreter {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
     } else if (entry.kind === EntryKind.CLUSTER_VERSION) {
+      const before = this.versions.clusterVersion;
       this.versions.raise(checkClusterVersion(body as number), entry.caller && (decodeData(entry.caller) as string));
+      if (this.versions.clusterVersion > before) this.#options.onRaised?.(index);
       this.#notifications.push(() => this.#calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }

@@ -200,9 +200,18 @@ export class Versions {
     return { version: this.#version, commands: [...this.#commands], ...code };
   }
 
-  /** Whether the log has reached {@link ClusterVersion.EXACT}. */
+  /** Whether the code that runs is under the rules of {@link ClusterVersion.EXACT}. */
   get isExact(): boolean {
-    return this.clusterVersion >= ClusterVersion.EXACT;
+    return this.#isExactFor(this.#machines);
+  }
+
+  /**
+   * An earlier bundle keeps the earlier rules, because it could not opt out of the new ones. So they begin with the
+   * activation of the bundle that has made its choice, and end if that is rolled back.
+   */
+  #isExactFor([head]: readonly Machine[]): boolean {
+    const keepsEarlierRules = this.#bundle !== undefined && head?.isEarlierBundle === true;
+    return this.clusterVersion >= ClusterVersion.EXACT && !keepsEarlierRules;
   }
 
   /** Whether a command that throws is undone. */
@@ -375,9 +384,9 @@ export class Versions {
   }
 
   /** A new pin for one run of a handler; undefined below {@link ClusterVersion.PINNED}. A store may repeat a run. */
-  pinOf(origin: Origin | undefined, part?: string): Pin | undefined {
+  pinOf(origin: Origin | undefined, part?: string, chain = this.#machines): Pin | undefined {
     if (this.secret === undefined || origin === undefined) return undefined;
-    return new Pin(this.secret, origin, part, this.isExact);
+    return new Pin(this.secret, origin, part, this.#isExactFor(chain));
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */
@@ -570,7 +579,7 @@ export class Versions {
     let migrated: unknown;
     try {
       const handler = { kind: "migrate", version: next.version, activation: run.activation } as const;
-      const pin = this.pinOf(run.origin, `version ${next.version}`);
+      const pin = this.pinOf(run.origin, `version ${next.version}`, chain);
       migrated = this.run(handler, () => this.runPinned(pin, () => next.migrate?.(state, from), next)) ?? state;
     } catch (error) {
       fail(error);

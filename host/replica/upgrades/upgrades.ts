@@ -71,7 +71,7 @@ export class Upgrades implements LeaderDuties {
   /** Whether the state is still that of a backup with older rules. The new cluster's first command gets the new ones. */
   get #hasRestoredRules(): boolean {
     const { interpreter, record } = this.#context;
-    if (interpreter.versions.clusterVersion >= ClusterVersion.PINNED || this.#keepsRestoredRules) return false;
+    if (interpreter.versions.clusterVersion >= NEWEST_CLUSTER_VERSION || this.#keepsRestoredRules) return false;
     return interpreter.modifiedIndex <= (record.facts.restoredIndex ?? -1);
   }
 
@@ -126,7 +126,6 @@ export class Upgrades implements LeaderDuties {
     const { active } = interpreter.versions;
     // Until the member has caught up, the activation may lie in the rest of its log.
     if (!phases.hasReached("checking") || active.version === 0 || node.status.leader === 0) return;
-    this.#announceAtomic();
     const wanted = this.#releases().find((release) => !supports(active, release));
     const wait = wanted === undefined ? "" : this.#describeWait(active, wanted);
     notices.onChange("activation", wait === "" ? undefined : { kind: "upgrade-waits", message: wait });
@@ -146,16 +145,16 @@ export class Upgrades implements LeaderDuties {
     }
   }
 
-  /** Warns, before it happens, that the machine's commands become atomic. */
-  #announceAtomic(): void {
-    const { interpreter, machine, notices } = this.#context;
-    const { clusterVersion, machine: active, version } = interpreter.versions;
-    if (version === 0 || clusterVersion >= ClusterVersion.PINNED) return;
-    if (machine.isAtomicByDefault !== true && active.isAtomicByDefault !== true) return;
-    const message =
-      `machine "${machine.name}" has no option atomic, so once all members run this release of metalraft, a command that ` +
-      "throws will change nothing. If one must keep its changes, as when it counts a failed login, deploy atomic: false first";
-    notices.once({ kind: "atomic-by-default", message });
+  /** Marks the point of no return of an upgrade. A new cluster has had no earlier release. */
+  reportRaise(index: number): void {
+    const { interpreter, notice } = this.#context;
+    const { clusterVersion, version } = interpreter.versions;
+    if (version === 0) return;
+    const result = "its members can no longer go back to an earlier release of metalraft";
+    notice({
+      kind: "activated",
+      message: `the cluster has reached cluster version ${clusterVersion} at index ${index}: ${result}`,
+    });
   }
 
   get #state(): State {
@@ -318,7 +317,6 @@ export class Upgrades implements LeaderDuties {
   #raise(clusterVersion: number, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#context;
     if (clusterVersion < ClusterVersion.PINNED) return this.#propose(encodeClusterVersion(clusterVersion), signal);
-    this.#announceAtomic();
     const secret = drawSecret(() => runtime.random());
     return this.#propose(encodeClusterVersion(clusterVersion, secret), signal);
   }

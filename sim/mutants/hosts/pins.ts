@@ -19,6 +19,8 @@ const SWITCH: readonly Row[] = [
     UPGRADES, "interpreter.modifiedIndex <= (record.facts.restoredIndex ?? -1)", "record === undefined"],
   ["earlier-release-joins", "A release without the cluster's version cannot join.",
     VERSIONS, "(release.clusterVersion ?? 0) < this.clusterVersion", "false"],
+  ["earlier-bundle-gets-new-rules", "A bundle of an earlier release keeps its rules.",
+    VERSIONS, "head?.isEarlierBundle === true", "head === undefined"],
   ["snapshot-lacks-the-secret", "A snapshot has the cluster's secret.",
     INTERPRETER, "this.versions.secret = head.secret;", ""],
   ["ignores-the-seed", "A restored cluster repeats no id.",

@@ -27,7 +27,7 @@ it("a bundle of 1.4.0 finds its included files and its external package, and tak
     "node_modules/zones/index.cjs": 'exports.zone = "required";',
   });
   const bundle = fileURLToPath(new URL("1.4.0/bundle", import.meta.url));
-  const { queries, withPin } = await loadBundle(bundle, { application: project.directory });
+  const { isEarlierBundle, queries, withPin } = await loadBundle(bundle, { application: project.directory });
   expect(queries["all"]?.({}, undefined, undefined as never)).toEqual([
     "imported",
     "included",
@@ -36,4 +36,5 @@ it("a bundle of 1.4.0 finds its included files and its external package, and tak
     "index.mjs",
   ]);
   expect(withPin).toBeUndefined();
+  expect(isEarlierBundle).toBe(true);
 });

@@ -94,6 +94,7 @@ it("leaves code alone that needs no pin", async () => {
   const source = listSource("new Date(Date.UTC(2030)) instanceof Date && Math.max(items.now, 1)");
   const { bundle, machine } = await new Project().write({ "src/machine.ts": source }).buildQuickly();
   expect(machine.withPin).toBeUndefined();
+  expect(machine.isEarlierBundle).toBe(false);
   expect(readFileSync(join(bundle, "machine.cjs"), "utf8")).toContain("Math.max(items.now, 1)");
 });
 

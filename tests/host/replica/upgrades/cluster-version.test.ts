@@ -1,4 +1,4 @@
-/** The entry that raises the cluster version to PINNED, and the rules on each side of it. */
+/** The entry that raises the cluster version, and the rules on each side of it. */
 
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -6,6 +6,7 @@ import {
   type CommandContext,
   defineDurableMachine,
   defineMachine,
+  type Machine,
   type Replica,
   sqliteStore,
   startReplica,
@@ -93,6 +94,57 @@ describe("the cluster version", () => {
     await expect(cluster.start(tickets, 4, { contact: 1, ...earlier(cluster) })).rejects.toThrow("a later release");
   });
 
+  it("is announced once by each member, when there is no way back", async () => {
+    const cluster = new VirtualCluster(3);
+    const announced = () => cluster.notices.filter((message) => message.includes("can no longer go back"));
+    await cluster.startAll(tickets, () => ({
+      runtime: { ...cluster.runtime, maxClusterVersion: ClusterVersion.PINNED },
+    }));
+    const counts: number[] = [];
+    for (const id of [1, 2, 3, 1]) {
+      await cluster.stop(id);
+      await cluster.start(tickets, id);
+      await cluster.sleep(2000);
+      counts.push(announced().length);
+    }
+    expect(counts).toEqual([0, 0, 3, 3]);
+    expect(announced()[0]).toContain(`cluster version ${ClusterVersion.EXACT} at index`);
+  });
+
+  it("leaves an earlier release's bundle its rules, also after a rollback and in a replay", async () => {
+    let isExact: boolean | undefined;
+    const rules = defineMachine({
+      name: "rules",
+      initial: () => ({ seen: [] as unknown[] }),
+      commands: { note: ({ seen }) => seen.push(isExact) },
+      queries: { all: ({ seen }) => seen },
+    });
+    const withPin: Machine["withPin"] = (pin, call) => {
+      isExact = pin.isExact;
+      return call();
+    };
+    const [old, next] = [true, false].map((isEarlierBundle, at) => ({
+      ...rules,
+      withPin,
+      isEarlierBundle,
+      bundle: String(at).repeat(16),
+    })) as [typeof rules, typeof rules];
+    const load = async (digest: string) => (digest === old.bundle ? old : next) as Machine;
+    const bundles = { digests: [old.bundle, next.bundle] as string[], load, remove() {} };
+    const cluster = new VirtualCluster(3);
+    let [replica] = await cluster.startAll(old, () => ({ bundles }));
+    for (const machine of [next, old]) {
+      for (const id of cluster.ids) {
+        await cluster.settle(replica.commands.note());
+        await cluster.stop(id);
+        replica = await cluster.start(machine, id, { bundles });
+        await cluster.sleep(2000);
+      }
+    }
+    await cluster.settle(replica.commands.note());
+    expect(await cluster.settle(replica.queries.all())).toEqual([false, false, false, true, true, true, false]);
+  });
+
   it.each(["new", "restored"])("needs only a majority in a %s cluster", async (kind) => {
     const cluster = new VirtualCluster(3);
     const parts: Partial<ReplicaParts> = {};
@@ -162,9 +214,9 @@ describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
   });
 
   it.each([
-    { options: {}, counts: [1, 1], notices: 3 },
-    { options: { atomic: true }, counts: [0, 0], notices: 0 },
-    { options: { atomic: false }, counts: [1, 2], notices: 0 },
+    { options: {}, counts: [1, 1] },
+    { options: { atomic: true }, counts: [0, 0] },
+    { options: { atomic: false }, counts: [1, 2] },
   ])("with $options leaves $counts rows before and after the switch, and in a replay", async (expected) => {
     const cluster = new VirtualCluster(3);
     const machine = logins(expected.options);
@@ -174,14 +226,11 @@ describe.skipIf(WITHOUT_SQLITE[0])("a command on SQLite that throws", () => {
     };
     let [replica] = await cluster.startAll(machine, () => earlier(cluster));
     const before = await countAfterFailure(replica);
-    await cluster.sleep(2000);
-    const notices = cluster.notices.filter((message) => message.includes("has no option atomic"));
     for (const id of cluster.ids) {
       await cluster.stop(id);
       replica = await cluster.start(machine, id);
       await cluster.sleep(2000);
     }
     expect([before, await countAfterFailure(replica)]).toEqual(expected.counts);
-    expect(notices).toHaveLength(expected.notices);
   });
 });
