@@ -14,7 +14,7 @@ import { sendResponse } from "../http/response.js";
 import { toWebRequest } from "../http/web-messages.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import { framesOf, textOf } from "../replica/calls/handler-monitor.js";
-import { isExposed } from "../replica/state/outcome.js";
+import { disclosureOf } from "../replica/state/outcome.js";
 import type { Body, Recipient } from "./call-target.js";
 import { failureOf, isCallerError, mask } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, type Format, requestFormat, responseFormat } from "./formats.js";
@@ -154,7 +154,10 @@ export class CallContext implements Recipient {
         message: `authorize has named a bad caller: ${reasonOf(error)}`,
       });
     const failure = failureOf(error);
-    if (failure.thrown === undefined || this.resources.exposeErrors || isExposed(error)) return failure;
+    if (failure.thrown === undefined || this.resources.exposeErrors) return failure;
+    const disclosure = disclosureOf(error);
+    if (disclosure === "everything") return failure;
+    if (disclosure === "message") return mask(failure, true);
     const masked = mask(failure);
     const effect = "its caller got only the name and the code of this error, which lacks expose: true";
     const message = `"${name}" has thrown, and ${effect}: ${textOf(error)}`;

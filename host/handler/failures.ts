@@ -45,12 +45,17 @@ export function failureOf(error: unknown): Failure {
   return { status, error: name, message, definite: true };
 }
 
-/** Reduces the failure of a handler to the name and the code of its error. The rest may quote stored data. */
-export function mask({ error, status, thrown = {} }: Failure): Failure {
-  const { code, name } = "name" in thrown ? thrown : (Object(thrown["value"]) as Record<string, unknown>);
+/**
+ * Reduces the failure of a handler to the name and the code of its error, and perhaps its message. The rest may quote
+ * stored data.
+ */
+export function mask({ error, status, thrown = {} }: Failure, keepsMessage = false): Failure {
+  const all = "name" in thrown ? thrown : (Object(thrown["value"]) as Record<string, unknown>);
+  const { code, name } = all;
+  const message = keepsMessage && typeof all["message"] === "string" ? all["message"] : MASKED;
   const fields = typeof code === "string" || typeof code === "number" ? { code } : {};
-  const masked = { name: typeof name === "string" ? name : "Error", message: MASKED, ...fields };
-  return { status, error, message: MASKED, thrown: masked };
+  const masked = { name: typeof name === "string" ? name : "Error", message, ...fields };
+  return { status, error, message, thrown: masked };
 }
 
 /** Whether the machine's schema has refused the caller, or the caller is not plain data. */

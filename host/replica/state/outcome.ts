@@ -1,6 +1,6 @@
 /**
- * The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]`, `[THREW_ERROR, fields]`
- * or `[THREW_EXPOSED, fields]`.
+ * The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]`, or an
+ * Error's status from {@link ERROR_STATUSES} and its fields.
  *
  * A handler may throw any value, with fields from its caller, and with getters and conversions that throw in turn. Each has an outcome: an
  * exception here would stop all members, at every start.
@@ -24,14 +24,13 @@ import {
 
 const RETURNED = 0;
 const THREW = 1;
-const THREW_ERROR = 2;
 /** The outcome `[REJECTED, class, message]`: the command did not run, because of its key or its client's session. */
 const REJECTED = 3;
 /**
- * An error that {@link isExposed}. The mark is a status and no field, because all members must compute the same size
- * and checksum for an outcome, also those that do not know the mark.
+ * The status of an Error, by its {@link Disclosure}. That is a status and no field, because all members must compute
+ * the same size and checksum for an outcome. A member that does not know a status discloses nothing.
  */
-const THREW_EXPOSED = 4;
+const ERROR_STATUSES = { nothing: 2, everything: 4, message: 5 } satisfies Record<Disclosure, number>;
 const OWN_CLASSES = [RaftError, InputError, DataError, CommandSkippedError, QuerySkippedError];
 const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
 type Rejection = keyof typeof REJECTIONS;
@@ -47,6 +46,11 @@ const NUMBER_VIEW = new DataView(NUMBER.buffer, NUMBER_PREFIX.length);
 /** Allocates the encoded results, which every member stores until their callers have them. */
 const results = new SlabAllocator();
 const handlerErrors = new WeakSet<Error>();
+/** The decoded errors that disclose only their message. They have lost the class that showed it. */
+const messageOnlyErrors = new WeakSet<object>();
+
+/** How much of a thrown value is meant for remote callers, besides its name and its code. */
+export type Disclosure = "nothing" | "message" | "everything";
 
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
@@ -72,19 +76,24 @@ export function encodeError(error: unknown): Uint8Array {
     const fields = Object.keys(error).flatMap((name) => attempt(() => dataField(name, Reflect.get(error, name))) ?? []);
     const name = attempt(() => String(error.name)) ?? "Error";
     const message = attempt(() => String(error.message)) ?? "";
-    return encodeData([
-      isExposed(error) ? THREW_EXPOSED : THREW_ERROR,
-      { ...Object.fromEntries(fields), name, message },
-    ]);
+    return encodeData([ERROR_STATUSES[disclosureOf(error)], { ...Object.fromEntries(fields), name, message }]);
   } catch {
     return encodeData([THREW, NOT_DATA]);
   }
 }
 
-/** Whether a thrown value's message and fields are meant for remote callers. Its class may define `expose`. */
-export function isExposed(error: unknown): boolean {
-  const isOwn = () => OWN_CLASSES.some((kind) => error instanceof kind);
-  return attempt(() => Object(error).expose === true || isOwn()) === true;
+/**
+ * Decides what remote callers may see of a thrown value. Its class may define `expose`. The package http-errors, whose
+ * errors have both `status` and `statusCode`, sets `expose` by itself, and permits only the message with it.
+ */
+export function disclosureOf(error: unknown): Disclosure {
+  const decide = (): Disclosure => {
+    const marks: { expose?: unknown; status?: unknown; statusCode?: unknown } = Object(error);
+    if (messageOnlyErrors.has(marks)) return "message";
+    if (marks.expose !== true) return OWN_CLASSES.some((kind) => error instanceof kind) ? "everything" : "nothing";
+    return marks.status !== undefined && marks.statusCode !== undefined ? "message" : "everything";
+  };
+  return attempt(decide) ?? "nothing";
 }
 
 /**
@@ -132,7 +141,8 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   const fields = Object.entries(value as object).filter(([name]) => name !== "__proto__");
   const error = Object.assign(new Error(), Object.fromEntries(fields));
   // A new property is not enumerable, so it stays out of the checksum.
-  if (status === THREW_EXPOSED) Object.defineProperty(error, "expose", { value: true, writable: true });
+  if (status !== ERROR_STATUSES.nothing) Object.defineProperty(error, "expose", { value: true, writable: true });
+  if (status === ERROR_STATUSES.message) messageOnlyErrors.add(error);
   return { error };
 }
 

@@ -18,8 +18,16 @@ export const CALL_MUTANTS: readonly HostMutant[] = [
     name: "calls-forget-the-mark-of-an-error",
     rule: "A stored outcome keeps the mark that its error has inherited.",
     file: "host/replica/state/outcome.ts",
-    text: "isExposed(error) ? THREW_EXPOSED : THREW_ERROR",
-    instead: "THREW_ERROR",
+    text: "ERROR_STATUSES[disclosureOf(error)]",
+    instead: "ERROR_STATUSES.nothing",
+    tests: ERRORS,
+  },
+  {
+    name: "calls-send-the-fields-of-a-stored-http-error",
+    rule: "An error of http-errors discloses only its message, also on a retry.",
+    file: "host/replica/state/outcome.ts",
+    text: "messageOnlyErrors.add(error)",
+    instead: "void error",
     tests: ERRORS,
   },
   {

@@ -16,6 +16,17 @@ class Refusal extends Error {
   }
 }
 
+/** An error as the package http-errors makes it. Its marks are not enumerable, so a stored outcome lacks them. */
+class ForbiddenError extends Refusal {
+  override name = "ForbiddenError";
+  get status() {
+    return 403;
+  }
+  get statusCode() {
+    return 403;
+  }
+}
+
 /** For each kind of thrown value: a function that throws it, and what a caller gets. */
 const KINDS: Record<string, [() => unknown, object]> = {
   bug: [() => JSON.parse("SECRET"), { ...MASKED, name: "SyntaxError" }],
@@ -29,6 +40,19 @@ const KINDS: Record<string, [() => unknown, object]> = {
   ],
   markedClass: [() => raise(new Refusal("taken"), { seat: 1 }), { name: "Error", message: "taken", seat: 1 }],
   markedObject: [() => raise({ message: "taken", expose: true }), { message: "taken", expose: true }],
+  httpError: [
+    () => raise(new ForbiddenError("not yours"), { code: "foreign", row: "SECRET" }),
+    { name: "ForbiddenError", message: "not yours", code: "foreign" },
+  ],
+  wrappedHttpError: [
+    () => raise(new Error("gone"), { expose: true, status: 404, statusCode: 404, row: "SECRET" }),
+    { name: "Error", message: "gone" },
+  ],
+  internalHttpError: [() => raise(new Error("SECRET"), { expose: false, status: 500, statusCode: 500 }), MASKED],
+  markedWithStatus: [
+    () => raise(new Error("taken"), { status: 409, expose: true }),
+    { name: "Error", message: "taken", status: 409, expose: true },
+  ],
   own: [
     () => raise(new InputError("odd", [])),
     { name: "InputError", message: "odd", definite: true, issues: [], path: "input" },
@@ -103,4 +127,8 @@ it("keeps the mark out of an outcome's checksum and size, on which members that 
   expect(decodeOutcome(encodeError(marked))).toHaveProperty("error.expose", true);
   expect(checksumOf({ error: marked })).toBe(checksumOf({ error: plain }));
   expect(encodeError(marked)).toHaveLength(encodeError(plain).length);
+  const forbidden = new ForbiddenError("taken");
+  const lookalike = Object.assign(new Error("taken"), { name: forbidden.name });
+  expect(checksumOf({ error: forbidden })).toBe(checksumOf({ error: lookalike }));
+  expect(encodeError(forbidden)).toHaveLength(encodeError(lookalike).length);
 });
