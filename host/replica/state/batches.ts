@@ -5,8 +5,10 @@ import { decodeEntry, EntryKind, isActivation, isEntry } from "./entry.js";
 import { transact } from "./execution.js";
 import type { Interpreter } from "./interpreter.js";
 
-/** The time that the commands of a batch may take. */
+/** The time that the commands of a batch may take in a durable store. */
 export const BATCH_MS = 20;
+/** The time of a batch in memory, where a longer one would save no transaction. */
+const MEMORY_BATCH_MS = 2;
 /** The expected time of a command that has not run yet. */
 const UNKNOWN_MS = BATCH_MS / 4;
 /** With each run of a command, its expected time falls to this share, unless the run took longer. */
@@ -65,7 +67,7 @@ export class Batches {
   }
 
   async #applyEach(entries: readonly QueuedEntry[]): Promise<number> {
-    const end = this.now() + BATCH_MS;
+    const end = this.now() + (this.store.durability === undefined ? MEMORY_BATCH_MS : BATCH_MS);
     let count = 0;
     for (const { bytes, index } of entries) {
       const applying = this.interpreter.apply(bytes, index);

@@ -1,12 +1,13 @@
 /**
  * The state machine that a replica gives to its node. Entries, queries, snapshots and restorations share one queue, so
  * each sees the state that its position in the log gives it, however long the work before it takes. While the queue is
- * empty, a machine in memory skips it.
+ * empty, a query of a machine in memory runs at once.
  *
  * All of that work begins in the shared async context. The context is not switched around each handler, because a store's
  * `transaction` may set one for its commands, as ORMs do.
  */
 
+import { SlabAllocator } from "../../base/slab.js";
 import { SHARED_CONTEXT } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
@@ -66,6 +67,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   backlog: Promise<void> | undefined;
   readonly #options: QueuedMachineOptions;
   readonly #batches: Batches;
+  /** Allocates the copies of queued entries, because the node reuses its bytes. */
+  readonly #copies = new SlabAllocator();
   #seal: "none" | "wanted" | "set" = "none";
   #hasEntries = false;
   #snapshots = 0;
@@ -136,21 +139,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   apply(bytes: Uint8Array, { index }: EntryPosition): void {
     if (this.#isClosed || this.isSealed) return;
-    const { beforeActivation, beforeEntries, interpreter } = this.#options;
+    const { beforeActivation, beforeEntries } = this.#options;
     if (!this.#hasEntries) this.#push(beforeEntries);
     this.#hasEntries = true;
-    if (isActivation(bytes)) {
-      const activation = { bytes: new Uint8Array(bytes), index };
-      this.#push(() => beforeActivation(activation));
-    }
+    const entry = { bytes: this.#copies.copy(bytes), index };
+    if (isActivation(bytes)) this.#push(() => beforeActivation(entry));
     const tracer = this.#options.tracer();
-    const isTraced = tracer?.covers(index) === true;
-    const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
-    const isPlain = !isTraced && !interpreter.rules.isRequested(index);
-    if (isIdle && isPlain && SHARED_CONTEXT.runInAsyncScope(() => this.#applyAtOnce(bytes, index))) return;
-    const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
-    if (isTraced) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
+    if (tracer?.covers(index) === true) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
     else if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
     else this.#push([entry]);
     if (this.#queuedBytes === 0) this.#queuedAfter = index - 1;
@@ -159,22 +155,6 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.backlog ??= new Promise((resolve) => {
       this.#endBacklog = resolve;
     });
-  }
-
-  /**
-   * Applies an entry without the queue. The node limits the time of its ticks, so this needs no clock.
-   * @returns false if the entry has to be queued after all
-   */
-  #applyAtOnce(bytes: Uint8Array, index: number): boolean {
-    const { interpreter, recover } = this.#options;
-    try {
-      void interpreter.apply(bytes, index);
-    } catch (error) {
-      this.#push(() => recover(error));
-      return false;
-    }
-    interpreter.notify();
-    return true;
   }
 
   /** Like {@link run}, for a task that is asynchronous with any machine. Resolves as {@link drained} does. */

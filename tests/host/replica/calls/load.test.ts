@@ -1,6 +1,6 @@
 /** Slow handlers and large results, on a clock that only the handlers advance. */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import {
   defineDurableMachine,
@@ -160,4 +160,19 @@ it("a call that outlasts the election timeout is named in a notice", async () =>
     expect.stringMatching(/^command "work" blocked this member for 250 ms/),
     expect.stringMatching(/^query "work" blocked this member for 250 ms/),
   ]);
+});
+
+it("a burst of commands in memory leaves a tick after every 2 ms, and reports each batch once", async () => {
+  const { call, calls, cluster, runs } = await start();
+  const changed = vi.spyOn(calls, "changed");
+  const tick = () => runs.push("tick") < 1000 && cluster.runtime.nextTurn(tick);
+  const burst = Array.from({ length: 60 }, () => call("commands", "work", 0.5));
+  tick();
+  await cluster.settle(Promise.all(burst));
+  const batches = runs
+    .join()
+    .split("tick")
+    .map((between) => between.split("command").length - 1);
+  expect(batches.filter((length) => length > 0)).toEqual(Array(15).fill(4));
+  expect(changed).toHaveBeenCalledTimes(15);
 });
