@@ -155,7 +155,7 @@ function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["stri
   if (!(ISOLATION in definition)) return undefined;
   const without = (except: readonly string[]): Digest => ({
     method: `tables except ${JSON.stringify(except)}`,
-    read: (db) => digestTables(db as Queryable, except),
+    read: (db) => digestTables(db as Queryable, except, false),
   });
   const digest = without(sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]));
   if (strict === undefined) return { ...digest, isImplicit: true };
