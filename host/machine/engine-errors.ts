@@ -36,6 +36,20 @@ const BAD_SQL = new RegExp(
 
 export const ENGINE_ERROR_CLASSES = Object.keys(MESSAGES);
 
+const misuses = new WeakSet<object>();
+
+/** The error for a handler that does what cannot be replicated. It counts as a bug, and not as a refusal on purpose. */
+export function misuseError(message: string): TypeError {
+  const error = new TypeError(message);
+  misuses.add(error);
+  return error;
+}
+
+/** Whether an error, or the one that an ORM has wrapped in it, is of {@link misuseError}. */
+export function isMisuse(error: unknown): boolean {
+  return misuses.has(error as object) || misuses.has(Object(error).cause);
+}
+
 function isBadSql(error: unknown): boolean {
   const { code, message } = Object(error) as Error & { readonly code?: unknown };
   return (code === "SQLITE_ERROR" || code === "ERR_SQLITE_ERROR") && BAD_SQL.test(message);
@@ -45,6 +59,7 @@ function isBadSql(error: unknown): boolean {
 export function hasEngineMessage(error: unknown): boolean {
   try {
     const { cause, code, constructor: kind, message } = error as Error & { readonly code?: unknown };
+    if (isMisuse(error)) return true;
     if (isInstance(cause, WebAssembly.RuntimeError) || code === "ERR_INVALID_ARG_TYPE") return true;
     // An ORM wraps the driver's error.
     if ([error, cause].some((each) => isBadSql(each) || isOfClosedConnection(each))) return true;

@@ -24,7 +24,7 @@ export interface CommandContext<Caller = unknown> extends QueryContext<Caller> {
   readonly now: number;
   /** The command's position in the log. It is unique, and rises from command to command. */
   readonly index: number;
-  /** Returns a pseudo-random number in [0, 1). Do not use it for secrets: anyone with the log can reproduce it. */
+  /** Returns a random number in [0, 1). Only those who can read the cluster's data can predict it. */
   random(): number;
   /**
    * Returns a new random UUID. Only those who can read the cluster's data can predict it.

@@ -18,7 +18,7 @@ export interface Origin {
 }
 
 /** Each source has a stream of its own, so that a logger's `Math.random()` on one member shifts no id. */
-export type RandomSource = "context.uuid" | "sql" | "Math.random" | "randomUUID";
+export type RandomSource = "context.random" | "context.uuid" | "sql" | "Math.random" | "randomUUID";
 
 interface Stream {
   /** The bytes of the last block that have not been drawn. */

@@ -75,7 +75,7 @@ export class SimulatedPin extends Pin {
     { index, now, seed }: { readonly index: number; readonly now: number; readonly seed: number },
     private readonly onDraw?: () => void,
   ) {
-    super("simulate", { index, seedLow: seed, seedHigh: 0, time: now });
+    super("simulate", { index, seedLow: seed, seedHigh: 0, time: now }, "command", true);
   }
 
   override bytes(source: RandomSource, length: number): Uint8Array {

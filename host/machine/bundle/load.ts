@@ -14,7 +14,7 @@ import { DataError } from "../plain-data.js";
 import { sqliteStore } from "../sqlite/store.js";
 import { type Bundle, BundleError, CODE, INCLUDED, readBundle } from "./format.js";
 import { ApplicationPackages, type ImportKind } from "./packages.js";
-import { acceptingPins, createStandIn } from "./stand-ins.js";
+import { acceptingPins, checkPool, createStandIn } from "./stand-ins.js";
 
 /** The argument of the function in machine.cjs. Bundles are stored, so later releases must keep all of it. */
 interface Outside {
@@ -24,6 +24,8 @@ interface Outside {
   meta(path: string): { url: string; filename: string; dirname: string; resolve(specifier: string): string };
   /** Replaces `Date`, `Math` and `crypto` for one use; see rewrite.ts. */
   standIn<Value>(value: Value): Value;
+  guard<Value>(value: Value): Value;
+  checkPool(): void;
 }
 
 /** The function in machine.cjs. It returns the exports of the machine's module. */
@@ -136,6 +138,8 @@ async function run(
   const imported = await preload(packages, code.imports);
   return code({
     standIn,
+    guard: standIn,
+    checkPool,
     require(name, kind) {
       const getImported = kind === "import" ? imported.get(name) : undefined;
       return getImported?.() ?? replaced.get(name) ?? packages.require(name);

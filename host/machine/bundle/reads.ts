@@ -6,11 +6,12 @@
 import { SourceMap } from "node:module";
 import type { AnyNode } from "#included/javascript-parser";
 import { SyntaxTree } from "./syntax.js";
+import { ALWAYS_RANDOM } from "./unpinned.js";
 
+export const RANDOM_HINT = "use context.uuid() or context.random() in the command, or pass the value in the input";
 const ADVICE = {
   clock: "which reads each member's own clock: use Date.now() or new Date() in the command",
-  random:
-    "which gives each member another value: use crypto.randomUUID() or Math.random() in the command, or pass the value in the input",
+  random: `which gives each member another value: ${RANDOM_HINT}`,
   loading: "which gives each member another value while the module loads: move the call into a command",
   file:
     "which leads to files that the bundle does not pin: " +
@@ -20,7 +21,9 @@ const ADVICE = {
 /** A pattern for qualified names in code. The last word of `name` is part of the name for `--allow`: never change it. */
 type Rule = readonly [kind: keyof typeof ADVICE, name: string, pattern: RegExp];
 
-const CRYPTO = ["randomBytes", "randomInt", "randomFill", "randomFillSync", "getRandomValues"];
+/** Matches the packages whose functions the rules below tell apart. */
+export const KNOWN_PACKAGES = /^(nanoid|uuid|uuidv7|ulidx?|@paralleldrive\/cuid2)$/;
+const CRYPTO = /^crypto(\.webcrypto)?(\.subtle)?\./.source;
 
 /** The reads that differ between members. A pattern without parentheses also finds a function that is passed on. */
 const UNPINNED: readonly Rule[] = [
@@ -29,8 +32,14 @@ const UNPINNED: readonly Rule[] = [
   ["clock", "process.uptime()", /^process\.uptime$/],
   ["clock", "Temporal.Now", /\bTemporal\.Now$/],
   ["random", "nanoid()", /^nanoid(\/[\w-]+)?\.(nanoid|customAlphabet\(\.*\)\(\.*\))$/],
+  ["random", "createId()", /^@paralleldrive\/cuid2\.(createId|init\(\.*\)\(\))$/],
+  ["random", "ulid()", /^ulidx?\.(ulid|monotonicFactory\(\)\(\.*\))$/],
+  ["random", "uuidv7()", /^uuidv7\.uuidv[47](obj)?$/],
+  ["random", "Bun.randomUUIDv7()", /^Bun\.randomUUIDv7$/],
+  ["random", "Bun.password.hash()", /^Bun\.password\.hash(Sync)?$/],
+  ["random", "generateKeys()", /^crypto\.\w+\(\.*\)\.generateKeys$/],
   ["random", "uuid()", /^uuid\.v[167]$/],
-  ...CRYPTO.map((name): Rule => ["random", `crypto.${name}()`, new RegExp(`^crypto(\\.webcrypto)?\\.${name}$`)]),
+  ...ALWAYS_RANDOM.map((name): Rule => ["random", `crypto.${name}()`, new RegExp(`${CRYPTO}${name}$`)]),
   ["file", "process.cwd()", /^process\.cwd$/],
 ];
 /** The reads that are pinned in a command, unless they happen in a package that the bundle cannot pin. */
@@ -38,6 +47,7 @@ const PINNED: readonly Rule[] = [
   ["clock", "new Date()", /^new Date\(\)$/],
   ["clock", "Date()", /^Date\(\.*\)$/],
   ["clock", "Date.now()", /^Date\.now\(\)$/],
+  ["clock", "format()", /^(new )?Intl\.DateTimeFormat\(\.*\)\.format(ToParts)?\(\)$/],
   ["clock", "DateTime.now()", /\.DateTime\.(now|local|utc)\(\)$/],
   ["clock", "dayjs()", /^dayjs(\/esm(\/index\.js)?)?(\.utc)?\(\)$/],
   ["clock", "moment()", /^moment(-timezone)?(\.utc)?\(\)$/],

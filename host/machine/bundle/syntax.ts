@@ -3,11 +3,13 @@
 import { type AnyNode, analyze, fullAncestor, parse, type Variable } from "#included/javascript-parser";
 
 /** The depth to which a name is traced through variables, which may refer to each other in a cycle. */
-const MAX_DEPTH = 20;
+export const MAX_DEPTH = 20;
 /** Matches the names of `require` in built code, where esbuild renames it. */
 const REQUIRE = /^(__)?require\d*$/;
 const INTEROP = /^(__importDefault|__importStar|__toESM|_interopRequire)/;
 const GLOBAL_OBJECTS = ["globalThis", "global", "self", "window"];
+
+export type MemberExpression = Extract<AnyNode, { type: "MemberExpression" }>;
 
 export class SyntaxTree {
   /** Every node with its parent. Destructuring, as in `const { now } = Date`, adds a node for `Date.now`. */
@@ -31,10 +33,24 @@ export class SyntaxTree {
     });
   }
 
-  /** The expression that is assigned to a variable. Any other node is its own value. */
+  /** The expression that is assigned to a variable, or the function of that name. Any other node is its own value. */
   resolve(node: AnyNode): AnyNode {
     const variable = this.#variables.get(node);
-    return (variable && this.#values.get(variable)) ?? node;
+    if (!variable) return node;
+    const [definition] = variable.defs;
+    return this.#values.get(variable) ?? (definition?.type === "FunctionName" ? (definition.node as AnyNode) : node);
+  }
+
+  /** The node that declares an identifier's variable; undefined for a global, and for any other expression. */
+  declarationOf(node: AnyNode): AnyNode | undefined {
+    return this.#variables.get(node)?.defs[0]?.node as AnyNode | undefined;
+  }
+
+  /** A node, and all nodes within it. */
+  nodesIn(node: AnyNode): AnyNode[] {
+    const nodes: AnyNode[] = [];
+    fullAncestor(node, (inner) => void nodes.push(inner));
+    return nodes;
   }
 
   /** The nodes that contain a node, from its parent outwards. */
@@ -98,7 +114,7 @@ const keyOf = (node: object) => ("name" in node ? String(node.name) : literalOf(
 const specifierOf = (node: object) => literalOf(node).replace(/^node:/, "");
 
 /** The name of the property that an expression reads; "?" if it is computed. */
-export function keyOfMember({ computed, property }: Extract<AnyNode, { type: "MemberExpression" }>): string {
+export function keyOfMember({ computed, property }: MemberExpression): string {
   return computed ? literalOf(property) : keyOf(property);
 }
 

@@ -12,13 +12,14 @@ import { shortList } from "../../base/short-list.js";
 import { shellWord } from "../../base/text.js";
 import { packageNameOf } from "./packages.js";
 import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
-import { type Read, readsInCode } from "./reads.js";
+import { KNOWN_PACKAGES, RANDOM_HINT, type Read, readsInCode } from "./reads.js";
 
 /** Matches a `require` of a computed name, which esbuild renames. One with a literal is for an optional package. */
 const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
 const COMPUTED_IMPORT = /(?<![\w$.#"'`]|async )import\((?!"[^"]*"[,)]|[^()]*\) \{)/;
 const OWN_DIRECTORY = /\b__meta\d*\.(url|dirname|filename|resolve)\b/;
 const ENVIRONMENT = /(?:process\w*|__meta\d*|Bun)\.env\b(?:\??\.(\w+)|\["(\w+)"\])?|\benv\b[^=\n]*\} = process;/g;
+const DRAWS_BYTES = /\b(getRandomValues|randomBytes|randomFill(Sync)?|randomInt|randomUUIDv7)\)?\(/;
 const MAX_LINES = 5;
 
 export interface Warning {
@@ -63,7 +64,7 @@ export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): P
     ...(await checkReads(esbuild, built, own, unpinned).catch((error) => [
       { subject: "parser", message: `could not scan the code for clocks and random numbers: ${reasonOf(error)}` },
     ])),
-    ...packages.flatMap(({ code, name }) => checkPackage(name, code, isComputed)),
+    ...packages.flatMap(({ code, name }) => [...checkPackage(name, code, isComputed), ...checkDraws(name, code)]),
     ...(await checkScripts(esbuild, root, scripts)),
   ];
   return [...new Map(warnings.map((warning) => [warning.message, warning])).values()];
@@ -142,6 +143,13 @@ function checkPackage(name: string, code: string, isComputed: (code: string) => 
   const habit = OWN_DIRECTORY.test(code) ? "uses files in its own directory" : "loads modules by computed names";
   const message = `the package ${name} ${habit}. The bundle lacks them, so the package may fail or give other results: add --external ${name}`;
   return [{ kind: "package", subject: name, message }];
+}
+
+function checkDraws(name: string, code: string): Warning[] {
+  const source = KNOWN_PACKAGES.test(name) || !/crypto/i.test(code) ? undefined : DRAWS_BYTES.exec(code)?.[1];
+  if (source === undefined) return [];
+  const message = `the package ${name} uses ${source}(), so a command fails if it reaches that call: ${RANDOM_HINT}`;
+  return [{ subject: `${name}:${source}`, message }];
 }
 
 function checkCode(path: string, code: string, isComputed: (code: string) => boolean): Warning[] {

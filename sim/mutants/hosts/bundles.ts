@@ -4,6 +4,7 @@ import type { HostMutant } from "../mutant.js";
 
 const STAND_INS = "host/machine/bundle/stand-ins.ts";
 const tests = ["tests/host/machine/bundle/pins.test.ts"];
+const refusalTests = ["tests/host/machine/bundle/unpinned.test.ts"];
 
 export const BUNDLE_MUTANTS: readonly HostMutant[] = [
   {
@@ -37,5 +38,21 @@ export const BUNDLE_MUTANTS: readonly HostMutant[] = [
     text: "pin?.isInUse === true",
     instead: "true",
     tests,
+  },
+  {
+    name: "bundle-refuses-in-older-entries",
+    rule: "Entries below cluster version 7 draw random bytes as they did.",
+    file: STAND_INS,
+    text: "pin.isExact && draws(args)",
+    instead: "draws(args)",
+    tests: refusalTests,
+  },
+  {
+    name: "bundle-serves-a-command-from-a-pool",
+    rule: "A command is refused even if a package has random bytes left.",
+    file: STAND_INS,
+    text: "currentPin()?.isExact === true",
+    instead: "false",
+    tests: refusalTests,
   },
 ];

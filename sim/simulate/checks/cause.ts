@@ -17,7 +17,7 @@ const MAX_PLACES = 16;
 /** The shortest read value that is searched for in a state. A shorter one could be there by chance. */
 const MIN_DISTINCT_LENGTH = 7;
 
-const PINNED_IN_BUNDLES = /^(Date\.now|(new )?Date|Math\.random|crypto\.randomUUID)\(\)$/;
+const PINNED_IN_BUNDLES = /^(Date\.now|(new )?Date|Math\.random|crypto\.randomUUID|Intl\.DateTimeFormat's format)\(\)$/;
 const BUNDLE_HINT =
   "\n  This call is safe in a command of a bundle, outside its external packages. To test a bundle, give the option bundle.";
 

@@ -1,6 +1,6 @@
 /** `Date` with a member's clock and time zone. The zone is emulated, because `process.env.TZ` has no effect in a worker thread. */
 
-import type { Environment } from "./environment.js";
+import { currentEnvironment, type Environment } from "./environment.js";
 import { captureOrigin } from "./frames.js";
 import type { Patches } from "./patches.js";
 import { RealDate } from "./real-time.js";
@@ -18,6 +18,7 @@ const { parse } = RealDate;
 export function patchDates(patches: Patches): void {
   patchLocalMethods(patches);
   patchTemporal(patches);
+  patchFormats(patches);
   patches.method(Date, "now", now);
   patches.method(Date, "parse", (environment, [text]) => parseIn(environment, "Date.parse()", String(text)));
   patches.class(
@@ -33,6 +34,21 @@ export function patchDates(patches: Patches): void {
     },
     (environment) => String(new RealDate(environment.timeOfDay("Date()"))),
   );
+}
+
+/** Without a date, a formatter reads the engine's clock, and not `Date`. */
+function patchFormats(patches: Patches): void {
+  const { prototype } = Intl.DateTimeFormat;
+  const orNow = (date: unknown) =>
+    date === undefined ? currentEnvironment()?.timeOfDay("Intl.DateTimeFormat's format()") : date;
+  patches.method(prototype, "formatToParts", (_, [date], real) => real(orNow(date)));
+  const getFormat = Object.getOwnPropertyDescriptor(prototype, "format")?.get;
+  patches.define(prototype, "format", {
+    get() {
+      const format = getFormat?.call(this);
+      return (date: unknown) => format(orNow(date));
+    },
+  });
 }
 
 /** The engine's own `Temporal` does not read the clock through `Date`, nor the time zone through `Intl`. */

@@ -3,7 +3,7 @@
  * error may have been made before the run, so its message must also be one of an engine. In doubt, an error is deliberate.
  */
 
-import { ENGINE_ERROR_CLASSES, hasEngineMessage } from "../../../host/machine/engine-errors.js";
+import { ENGINE_ERROR_CLASSES, hasEngineMessage, isMisuse } from "../../../host/machine/engine-errors.js";
 import type { Patches } from "./patches.js";
 
 const constructed = new WeakSet<object>();
@@ -19,5 +19,5 @@ export function patchErrors(patches: Patches): void {
 }
 
 export function isEngineError(error: unknown): boolean {
-  return typeof error === "object" && error !== null && !constructed.has(error) && hasEngineMessage(error);
+  return hasEngineMessage(error) && (!constructed.has(error as object) || isMisuse(error));
 }

@@ -29,6 +29,9 @@ async function warningsOf(
     ...Object.fromEntries(
       ["nanoid", "dayjs", "moment", "uuid"].map((name) => [`node_modules/${name}/package.json`, "{}"]),
     ),
+    "node_modules/ulid/index.js": "",
+    "node_modules/@paralleldrive/cuid2/index.js": "",
+    "node_modules/tokens/index.js": "exports.make = () => crypto.getRandomValues(new Uint8Array(8));",
     "node_modules/nanoid/index.js": "module.exports = {};",
     "node_modules/dayjs/index.js": "module.exports = (time = Date.now()) => time + Math.random();",
     "node_modules/uuid/index.js": `exports.v4 = () => ${uuid};`,
@@ -48,6 +51,10 @@ test.each([
   ['() => { const { randomInt } = require("crypto"); return randomInt(6); }', "crypto.randomInt()"],
   ['async () => (await import("node:crypto"))?.["randomInt"](6)', "crypto.randomInt()"],
   ["() => { const clock = performance, { now: read } = clock; return read(); }", "performance.now()"],
+  ['() => require("ulid").monotonicFactory()(now)', "ulid()"],
+  ['() => require("@paralleldrive/cuid2").createId()', "createId()"],
+  ["nodeCrypto.randomUUIDv7()", "crypto.randomUUIDv7()"],
+  ["crypto.subtle.generateKey(now)", "crypto.generateKey()"],
   ["now.$defaultFn(shortId)", "nanoid()"],
   ['ids.customAlphabet("abc")(8)', "nanoid()"],
   ['readFileSync("prices.json")', "readFileSync()"],
@@ -100,4 +107,10 @@ test("keeps the names for --allow, and reports an alias only where it is defined
 
 test("follows a variable to a file that is not included", async () => {
   expect(await warningsOf('join(here, "rates.json")')).toEqual([expect.stringMatching(/add --include .*rates\.json/)]);
+});
+
+test("warns of any package that draws random bytes", async () => {
+  expect(await warningsOf('require("tokens").make()')).toEqual([
+    expect.stringMatching(/^the package tokens uses getRandomValues\(\).*context\.uuid\(\)/),
+  ]);
 });
