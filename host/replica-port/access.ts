@@ -40,9 +40,12 @@ export class AccessPolicy {
     throw forbidden(`${reason}: use its address, or give allowedHosts to serveReplica`);
   }
 
-  /** @throws {HttpError} unless the caller has an administrator's certificate or token, or is on this computer and the port asks for neither */
+  /**
+   * @throws {HttpError} unless the caller has an administrator's certificate or token, or is on this computer and the
+   * port asks for neither
+   */
   expectAdministrator(caller: Caller, request: RequestHead): void {
-    const { adminToken, authorize, calls = false, token } = this.options;
+    const { admin, adminToken, authorize, calls = false, token } = this.options;
     const { certified } = caller;
     if (hasToken(caller, this.#adminTokens)) return;
     if (certified !== undefined) {
@@ -63,8 +66,13 @@ export class AccessPolicy {
       throw forbidden(
         "beyond loopback, administration needs a certificate or a token: give tls or adminToken to serveReplica",
       );
-    if (calls !== false && this.#isForwarded(request))
+    if (this.#isForwarded(request))
       throw forbidden(`this request came through a proxy, so administration needs credentials: ${CREDENTIALS_HINT}`);
+    // Calls are often published through a proxy, which need not leave any sign in a request.
+    if (calls !== false && admin !== true) {
+      const hint = `${CREDENTIALS_HINT}, or admin: true if no proxy leads to this port`;
+      throw forbidden(`this port serves calls, so administration needs credentials: ${hint}`);
+    }
   }
 
   /** @throws {HttpError} unless the caller has a certificate or a token, or the port asks for neither */

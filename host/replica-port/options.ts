@@ -29,11 +29,14 @@ export interface ServeReplicaOptions<Pem extends PemInput = string> {
    * the variable METALRAFT_INSECURE.
    */
   readonly insecure?: boolean | undefined;
-  /** With false, the port has no routes for administration. It still has the probes and metrics. */
+  /**
+   * With false, the port has no routes for administration. It still has the probes and metrics. With true, a loopback
+   * port with `calls` administers without credentials: set that only if no proxy leads to it.
+   */
   readonly admin?: boolean | undefined;
   /** The bearer token for the admin routes. On a non-loopback address, they require this or a certificate. */
   readonly adminToken?: string | undefined;
-  /** Serves the machine's commands and queries: true for all, or their names. */
+  /** Serves the machine's commands and queries: their names, or true for all but those of outboxes. */
   readonly calls?: boolean | readonly string[] | undefined;
   /**
    * The bearer token for calls, or several during a rotation. On a non-loopback address, calls require this, a

@@ -145,3 +145,17 @@ describe("access to calls", () => {
     expect((await fetch(`${url}/v1/status`, { headers: { origin } })).status).toBe(403);
   });
 });
+
+it("administers a port with calls only with credentials or admin: true, as a proxy may leave no sign", async () => {
+  const statuses = async (options: Parameters<typeof serve>[0], headers = {}) => {
+    const { url } = await serve(options);
+    const get = async (path: string) => (await fetch(url + path, { headers })).status;
+    return Promise.all(["/v1/backup", "/v1/status", "/v1/members", "/livez"].map(get));
+  };
+  expect(await statuses({})).toEqual([403, 403, 403, 200]);
+  expect(await statuses({ calls: ["count"], admin: undefined })).toEqual([403, 403, 403, 200]);
+  expect(await statuses({ admin: true, authorize: () => true })).toEqual([403, 403, 403, 200]);
+  expect(await statuses({ admin: true })).toEqual([200, 200, 200, 200]);
+  expect(await statuses({ calls: false })).toEqual([200, 200, 200, 200]);
+  expect(await statuses({ adminToken: "secret" }, { authorization: "Bearer secret" })).toEqual([200, 200, 200, 200]);
+});

@@ -162,14 +162,15 @@ describe("serveReplica", () => {
     for (const path of ["/v1/backup", "/metrics", "/readyz"]) {
       expect(await get(path, { host: "other.example" })).toBe(403);
       expect(await get(path, { origin: "http://other.example" })).toBe(403);
-      expect(await get(path, { host: "proxy.example", origin: "http://proxy.example" })).toBe(200);
+      const allowed = await get(path, { host: "proxy.example", origin: "http://proxy.example" });
+      expect(allowed).toBe(path === "/v1/backup" ? 403 : 200);
     }
   });
 
-  it("with calls, lets no request that a proxy has forwarded administer without credentials", async () => {
+  it.each([true, false])("lets no proxy's request administer without credentials, with calls: %s", async (calls) => {
     const replica = await start();
-    const { get, url } = await serve(replica, { calls: true, allowedHosts: ["shop.example"] });
-    const guarded = await serve(replica, { calls: true, allowedHosts: ["shop.example"], adminToken: "secret" });
+    const { get, url } = await serve(replica, { calls, admin: true, allowedHosts: ["shop.example"] });
+    const guarded = await serve(replica, { calls, allowedHosts: ["shop.example"], adminToken: "secret" });
     expect(await get("/v1/status")).toBe(200);
     const signs = [{ "x-forwarded-for": "::2" }, { forwarded: "for=a" }, { via: "1.1 a" }, { host: "shop.example" }];
     for (const sign of signs) {

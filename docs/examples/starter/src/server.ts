@@ -73,6 +73,7 @@ const { adminToken, listen } = settings.admin;
 const hasAdministrators = adminToken !== undefined || /^(127\.|localhost:|\[::1])/.test(listen);
 const adminOptions = {
   ...settings.admin,
+  admin: true, // On localhost, this needs no ADMIN_TOKEN, so never let a proxy publish the port.
   calls: hasAdministrators && (["waitingMessages", "retryMessages", "dropMessage"] as const),
   token: adminToken && crypto.randomUUID(), // Never shared, so only ADMIN_TOKEN can make these calls.
 };
