@@ -13,6 +13,7 @@ import { type BatchCommand, EVENT_STREAM_TYPE, MAX_BATCH_BYTES, MAX_REQUEST_MS }
 import { uploadTimeOf } from "../client/uploads.js";
 import { HttpError, type HttpErrorName, methodNotAllowed, RETRY_AFTER_SECONDS } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
+import type { WatchResult } from "../replica/calls/watches.js";
 import { Authorizer } from "./authorizer.js";
 import { CallContext, type ContextResources } from "./call-context.js";
 import type { Body, CallTarget, Consistency, Recipient } from "./call-target.js";
@@ -184,8 +185,18 @@ export class CallProtocol {
   #subscriber(context: CallContext, name: string, input: () => unknown, consistency: Consistency): Subscribe {
     return async (signal, onSlow) => {
       const caller = await this.#admit(context, "query", name);
-      return this.target.watch(name, input(), { caller, consistency, onSlow, signal, timeout: context.timeLeft() });
+      const options = { caller, consistency, onSlow, signal, timeout: context.timeLeft() };
+      const results = this.target.watch(name, input(), options);
+      return this.options.calls === true ? this.#whileServed(name, results) : results;
     };
+  }
+
+  /** Ends a live query that an outbox has taken since it began. */
+  async *#whileServed(name: string, results: AsyncIterable<WatchResult>): AsyncGenerator<WatchResult, void> {
+    for await (const result of results) {
+      this.#expectServed("query", name);
+      yield result;
+    }
   }
 
   async #batch(context: CallContext): Promise<void> {
@@ -249,20 +260,28 @@ export class CallProtocol {
   /**
    * Checks that a call is served, and asks `authorize` about it.
    * @returns the caller, if the call has one
-   * @throws {HttpError} that does not tell a name which is not served from one which does not exist
    */
   #admit(context: CallContext, kind: RequestedCall["kind"], name: string): Promise<unknown> | undefined {
-    const { calls } = this.options;
-    if (this.#namesOf(kind).includes(name) && (calls === true || calls.includes(name)))
-      return this.#authorizer?.callerOf(context, { kind, name });
+    this.#expectServed(kind, name);
+    return this.#authorizer?.callerOf(context, { kind, name });
+  }
+
+  /** @throws {HttpError} that does not tell a name which is not served from one which does not exist */
+  #expectServed(kind: RequestedCall["kind"], name: string): void {
+    if (this.#namesOf(kind).includes(name) && this.#isListed(kind, name)) return;
     // With `authorize`, the request may be a stranger's.
     const hint = this.#authorizer === undefined ? `: there are ${this.#served(kind).join(", ") || "none"}` : "";
     throw new HttpError(404, "not found", `${kindOf(name)} names no ${kind} that is served here${hint}`, true);
   }
 
   #served(kind: RequestedCall["kind"]): readonly string[] {
+    return this.#namesOf(kind).filter((name) => this.#isListed(kind, name));
+  }
+
+  /** An outbox holds the messages of all users, so its calls are served only if the option names them. */
+  #isListed(kind: RequestedCall["kind"], name: string): boolean {
     const { calls } = this.options;
-    return this.#namesOf(kind).filter((name) => calls === true || calls.includes(name));
+    return calls === true ? this.target.belongsToOutbox?.(kind, name) !== true : calls.includes(name);
   }
 
   #namesOf(kind: RequestedCall["kind"]): readonly string[] {

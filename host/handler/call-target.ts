@@ -42,6 +42,8 @@ export interface CallTarget {
   /** The names of the machine's commands. They are read at each call, so they may change. */
   readonly commandNames: readonly string[];
   readonly queryNames: readonly string[];
+  /** Whether an outbox uses this call. Outboxes may be opened at any time. */
+  belongsToOutbox?(kind: "command" | "query", name: string): boolean;
   readonly maxInputBytes: number;
   /** Whether the member is ready. If not, it ends its streams, so that their clients go to another member. */
   readonly isReady: boolean;

@@ -28,7 +28,7 @@ type Verdict<Caller> = Caller | boolean | "" | null | undefined;
 
 /** The options of `callHandler`: the calls that it serves, their path, and who may make them. */
 export interface CallHandlerOptions<Caller = unknown, Context = unknown> {
-  /** The commands and queries to serve: true for all, or their names. */
+  /** The commands and queries to serve: their names, or true for all but those of outboxes. */
   readonly calls: true | readonly string[];
   /** The whole path before `/v1`, such as "/api". Without it, calls are served below any path. */
   readonly prefix?: string | undefined;

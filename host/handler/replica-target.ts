@@ -35,6 +35,11 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
   return {
     commandNames: Object.keys(commands),
     queryNames: Object.keys(queries),
+    belongsToOutbox(kind, name) {
+      const { byQuery } = replica.outboxes;
+      if (kind === "query") return byQuery.has(name);
+      return [...byQuery.values()].some(({ settings }) => name === settings.done || name === settings.failed);
+    },
     maxInputBytes: replica.node.maxCommandBytes,
     get isReady() {
       return replica.isReady;
