@@ -11,3 +11,13 @@ export function expectPath(option: string, text: string, hint: string): void {
   if (KEY_LIKE.test(text) && !existsSync(text))
     throw new TransportError(`${option} names no file, and looks like the contents of one: ${hint}`);
 }
+
+/** Whether a line has a comment: some words after a mark such as `#`, `;`, `//` or `--`, or a remark at its end. */
+export function hasComment(line: string): boolean {
+  return (beginsLikeComment(line) && /\s/.test(line)) || /\s(#|;|\/[/*])/.test(line);
+}
+
+/** Whether a line begins with `#`, `;`, or two signs. A random secret may do so too. */
+export function beginsLikeComment(line: string): boolean {
+  return /^([#;]|[^\p{L}\p{N}]{2})/u.test(line);
+}

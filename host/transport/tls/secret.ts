@@ -6,6 +6,7 @@
 import { createECDH, createHash, createPrivateKey, hkdfSync, type KeyObject, X509Certificate } from "node:crypto";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { isWildcard } from "../address.js";
+import { beginsLikeComment, hasComment } from "../secrets.js";
 import { type Issued, issue, makeAuthority, nodeSubject } from "./certificate.js";
 import type { CredentialFiles } from "./credentials.js";
 
@@ -30,6 +31,7 @@ export interface SecretAuthorities {
  */
 export function authoritiesOf(secret: string): SecretAuthorities {
   if (typeof secret !== "string") throw new TransportError(`the secret is not a string: ${HINT}`);
+  refuseComments(secret);
   const [first = "", ...others] = secret.trim().split(/\s*[,\n]\s*/);
   if ([first, ...others].some(({ length }) => length < MIN_SECRET_LENGTH)) {
     const subject = others.length === 0 ? "the secret" : "one of the secrets between commas or line breaks";
@@ -55,6 +57,24 @@ export function certificateFrom(secret: string, id: NodeId | "*", hosts: readonl
 export function expectOneSource({ secret, tls }: { readonly secret?: unknown; readonly tls?: unknown }): void {
   if (secret !== undefined && tls !== undefined)
     throw new TransportError("secret and tls each provide the certificates: give only one of them");
+}
+
+/**
+ * Every part of the text admits its holder, and a template's comment is known to all. Skipping it would cut this node
+ * off from members of an earlier release that sign with it.
+ */
+function refuseComments(secret: string): void {
+  const lines = secret.split("\n").map((line) => line.trim());
+  const hasSeveral = lines.filter((line) => line !== "").length > 1;
+  // Beside another line, a heading, a rule or a secret that is commented out needs no mark or no words.
+  const isRemark = (line: string) => beginsLikeComment(line) || /[^,\s]\s+[^,\s]/.test(line);
+  const at = lines.findIndex((line) => hasComment(line) || (hasSeveral && isRemark(line)));
+  if (at === -1) return;
+  throw new TransportError(
+    `line ${at + 1} of the secret seems to have a comment, which would count as a secret: give only the secrets, on ` +
+      "one line with commas between them. If a running cluster has this comment, replace its secret before you " +
+      "upgrade, because its members may sign with the comment",
+  );
 }
 
 function authorityOf(secret: string): Issued {
