@@ -3,11 +3,12 @@
 import { Agent, type AgentOptions, type ClientRequestArgs } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
-import { BUN_HINT, runsBefore, warnOfRuntime } from "../base/old-runtimes.js";
+import { BUN_HINT, runsBefore } from "../base/old-runtimes.js";
 import type { SocketAddress } from "./address.js";
 import { Names, type SeenAt } from "./names.js";
 import type { CredentialSource } from "./tls/credentials.js";
 import { checkNodeIdentity } from "./tls/node-name.js";
+import { expectSafeTlsClient } from "./tls/trust.js";
 
 export class Dialer {
   readonly #credentials: CredentialSource | undefined;
@@ -17,8 +18,7 @@ export class Dialer {
 
   /** @param seenAt gives a further address for a host name: the one from which that peer is connected */
   constructor(credentials?: CredentialSource, seenAt?: SeenAt) {
-    if (credentials !== undefined && runsBefore("deno", "2.9.10"))
-      warnOfRuntime("this Deno may trust a server that your CA never signed: use Deno 2.9.10 or newer");
+    if (credentials !== undefined) expectSafeTlsClient();
     this.#credentials = credentials;
     this.#names = new Names({ seenAt });
   }

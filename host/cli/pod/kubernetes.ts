@@ -11,6 +11,7 @@ import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { MarkerStore } from "../../server/pod/cluster-marker.js";
 import type { DormantClaim } from "../../server/pod/pod.js";
 import type { StatefulSet } from "../../server/pod/stateful-set.js";
+import { expectSafeTlsClient } from "../../transport/tls/trust.js";
 import { variable } from "../process/environment.js";
 
 /** Where a pod finds its service account. */
@@ -188,6 +189,7 @@ async function send({ account, namespace, url }: KubernetesAccess, request: ApiR
   const path = `/${group}/namespaces/${encodeURIComponent(namespace)}/${resource}/${encodeURIComponent(name)}${subresource}`;
   const target = new URL(path, url);
   const isSecure = target.protocol === "https:";
+  if (isSecure) expectSafeTlsClient();
   // Read each time: Kubernetes renews the token.
   const token = isSecure ? (await readFile(join(account, "token"), "utf8")).trim() : undefined;
   const ca = isSecure ? await readFile(join(account, "ca.crt")) : undefined;

@@ -1,13 +1,21 @@
-/** The verification of a peer's certificate on an accepted connection. */
+/** The verification of a peer's certificate. */
 
 import type { Socket } from "node:net";
 import type { PeerCertificate, TLSSocket } from "node:tls";
+import { runsBefore } from "../../base/old-runtimes.js";
+import { TransportError } from "../../traits/transport.js";
 
 /**
  * The reason for a rejection, or "" for a trusted peer. Reading a certificate takes time, and requests ask again and
  * again.
  */
 const known = new WeakMap<TLSSocket, string>();
+
+/** @throws {TransportError} if this runtime would send data over TLS to a server that it has not verified */
+export function expectSafeTlsClient(): void {
+  if (runsBefore("deno", "2.9.10"))
+    throw new TransportError("this Deno may trust a server that your CA never signed: use Deno 2.9.10 or newer");
+}
 
 export function isEncrypted(socket: Socket): socket is TLSSocket {
   return "encrypted" in socket;

@@ -7,6 +7,8 @@ import { connect as connectPlainly } from "node:net";
 import { join } from "node:path";
 import { connect, createSecureContext } from "node:tls";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import { clientCredentials } from "../../../host/cli/flags/tls-flags.js";
+import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { Dialer } from "../../../host/transport/dialer.js";
 import { issue, makeAuthority } from "../../../host/transport/tls/certificate.js";
 import { type CredentialSource, Credentials } from "../../../host/transport/tls/credentials.js";
@@ -191,18 +193,20 @@ it("uses new files for new connections, and keeps what is connected", async () =
   expect(two.recorder.of("disconnected")).toEqual([]);
 });
 
-it("warns once of a Deno that trusts strangers, and only with TLS", () => {
-  const credentials = new TestAuthority().credentials(1);
-  const emitted = vi.spyOn(process, "emitWarning").mockReturnValue();
+it("refuses to connect with TLS on a Deno that trusts strangers", () => {
+  const authority = new TestAuthority();
+  const withTls = [
+    () => new Dialer(authority.credentials(1)).close(),
+    () => clientCredentials({ certs: authority.directory }),
+    () => clientCredentials({}, [{ host: "127.0.0.1", port: 1, isSecure: true }]),
+  ];
   onTestFinished(() => void Reflect.deleteProperty(process.versions, "deno"));
-  const warningsAfter = (deno: string, tls?: CredentialSource) => {
-    Object.assign(process.versions, { deno });
-    new Dialer(tls).close();
-    return emitted.mock.calls.length;
-  };
-  expect([warningsAfter("2.9.10", credentials), warningsAfter("2.9.6")]).toEqual([0, 0]);
-  expect([warningsAfter("2.9.6", credentials), warningsAfter("2.9.6", credentials)]).toEqual([1, 1]);
-  expect(emitted.mock.lastCall?.[0]).toContain("use Deno 2.9.10 or newer");
+  Object.assign(process.versions, { deno: "2.9.10" });
+  for (const open of withTls) expect(open).not.toThrow();
+  Object.assign(process.versions, { deno: "2.9.6" });
+  for (const open of [...withTls, () => new GrpcClient("https://127.0.0.1:1")])
+    expect(open).toThrow("use Deno 2.9.10 or newer");
+  expect(() => new Dialer().close()).not.toThrow();
 });
 
 it("trusts an intermediate authority without its root", async () => {

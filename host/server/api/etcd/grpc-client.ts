@@ -12,6 +12,7 @@ import type { DescMessage, DescMethod, DescService, MessageShape } from "#includ
 import { reasonOf } from "../../../base/fs-errors.js";
 import { pauseAfter } from "../../../client/cluster-client.js";
 import { destroySoon } from "../../../port/net/http2/destroy.js";
+import { expectSafeTlsClient } from "../../../transport/tls/trust.js";
 import { AuthService } from "../../api/etcd/messages.js";
 import { FrameReader, frameOf } from "../../grpc/frames.js";
 import { describeMethod, type MethodName, type MethodOf } from "../../grpc/method.js";
@@ -53,6 +54,7 @@ export class GrpcClient {
    * @param headers sent with every call
    */
   constructor(url: string, tls: SecureClientSessionOptions = {}, headers: Readonly<Record<string, string>> = {}) {
+    if (url.startsWith("https:")) expectSafeTlsClient();
     this.#headers = headers;
     this.#session = connect(url, { maxSessionMemory: MAX_SESSION_MB, ...tls });
     // Calls in flight get the error, and so do later ones.
