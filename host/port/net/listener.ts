@@ -14,6 +14,7 @@ import { errorResponse, sendResponse } from "../../http/response.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { type Protocol, sniff } from "../../transport/sniff.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
+import { closeAtExpiry, isTrustedPeer } from "../../transport/tls/trust.js";
 import { SYSTEM_RUNTIME } from "../runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
 import { Http1Server } from "./http1/server.js";
@@ -200,6 +201,7 @@ export class ClientListener {
         secure.disableRenegotiation();
         this.#limiter.replace(accepted, secure);
         this.#serve(secure, secure.alpnProtocol === "h2" ? "http/2" : "http/1.1");
+        if (isTrustedPeer(secure)) closeAtExpiry(secure);
       },
       // An alert has told the client why.
       onFailure: () => undefined,

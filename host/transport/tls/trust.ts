@@ -1,7 +1,7 @@
 /** The verification of a peer's certificate. */
 
 import type { Socket } from "node:net";
-import type { PeerCertificate, TLSSocket } from "node:tls";
+import type { DetailedPeerCertificate, PeerCertificate, TLSSocket } from "node:tls";
 import { runsBefore } from "../../base/old-runtimes.js";
 import { TransportError } from "../../traits/transport.js";
 
@@ -10,6 +10,8 @@ import { TransportError } from "../../traits/transport.js";
  * again.
  */
 const known = new WeakMap<TLSSocket, string>();
+/** The longest wait between two looks at the date. Timers do not follow a clock that is set, or a computer's sleep. */
+const EXPIRY_CHECK_MS = 60_000;
 
 /** @throws {TransportError} if this runtime would send data over TLS to a server that it has not verified */
 export function expectSafeTlsClient(): void {
@@ -48,6 +50,32 @@ export function checkResumption(socket: TLSSocket, authority: string): void {
 
 export function isTrustedPeer(socket: TLSSocket): boolean {
   return verifyPeer(socket) === undefined;
+}
+
+/**
+ * Ends a trusted peer's connection when its certificate expires, or one that vouches for it. Refusing only its requests
+ * would leave its watches open, and keep it from showing a renewed certificate.
+ */
+export function closeAtExpiry(socket: TLSSocket): void {
+  const end = expiryOfPeer(socket);
+  let timer: NodeJS.Timeout | undefined;
+  const check = () => {
+    const left = end - Date.now();
+    if (left < 0) socket.destroy();
+    else timer = setTimeout(check, Math.min(left + 1, EXPIRY_CHECK_MS)).unref();
+  };
+  socket.once("close", () => clearTimeout(timer));
+  check();
+}
+
+/** The first end in a trusted peer's chain, in ms since 1970. An issuer that has ended was not needed to verify it. */
+function expiryOfPeer(socket: TLSSocket): number {
+  const own = socket.getPeerCertificate(true);
+  // A root is its own issuer. The loop also visits the certificates that it adds.
+  const chain = new Set<DetailedPeerCertificate>([own]);
+  for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
+  const ends = [...chain].map(({ valid_to }) => Date.parse(valid_to));
+  return Math.min(...ends.filter((end, at) => at === 0 || end >= Date.now()));
 }
 
 /** Why this side has given up a connection that it opened; undefined unless it did not trust the other side. */

@@ -1,5 +1,6 @@
 /** The port for clients with TLS: accepted clients, and the errors for the others. */
 
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
@@ -11,6 +12,8 @@ import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js"
 import { sendResponse, textResponse } from "../../../../host/http/response.js";
 import { destroySoon } from "../../../../host/port/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/port/net/listener.js";
+import { issue, makeAuthority, nodeSubject, type Subject } from "../../../../host/transport/tls/certificate.js";
+import { Credentials } from "../../../../host/transport/tls/credentials.js";
 import { HOST, raw } from "../../server/api/v1/http-fixture.js";
 import { TestAuthority } from "../../transport/certificates.js";
 
@@ -96,6 +99,37 @@ test.each(["TLSv1.3", "TLSv1.2"] as const)("a session that is resumed proves not
   expect(await askAgain(client, [asBefore, asBefore, afterItsEnd])).toEqual([
     ...["first: HTTP/1.1 200", "resumed: HTTP/1.1 200", "resumed: HTTP/1.1 401"],
   ]);
+});
+
+test.each(["certificate", "authority"])("ends a client's connection when its %s expires", async (first) => {
+  const ca = makeAuthority("test", first === "authority" ? 1 : 9);
+  const sign = (subject: Subject) => issue(new X509Certificate(ca.certificate), createPrivateKey(ca.key), subject);
+  const node = sign(nodeSubject(1, [HOST], 9));
+  const client = sign({ name: "intern", days: first === "certificate" ? 1 : 9 });
+  const credentials = new Credentials({ ca: ca.certificate, cert: node.certificate, key: node.key });
+  const security = { credentials, isRequired: true, checkAnonymous: () => undefined };
+  const port = await startSecure(authority(), { security });
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const open = (shown: ConnectionOptions) => {
+    const socket = connect({ host: HOST, port, ca: ca.certificate, ...shown }).on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    const closed = new Promise<string>((resolve) => socket.once("close", () => resolve("closed")));
+    return () => {
+      socket.write("GET /v1/kv/a HTTP/1.1\r\nhost: x\r\n\r\n");
+      return Promise.race([new Promise((resolve) => socket.once("data", () => resolve("served"))), closed]);
+    };
+  };
+  const clients = [open({ cert: client.certificate, key: client.key }), open({})];
+  const askAt = (time: number) => {
+    vi.setSystemTime(time - 60_000);
+    vi.advanceTimersByTime(60_000);
+    return Promise.all(clients.map((ask) => ask()));
+  };
+  const end = Date.parse(new X509Certificate((first === "authority" ? ca : client).certificate).validTo);
+  expect(await askAt(Date.now())).toEqual(["served", "served"]);
+  expect(await askAt(end - 60_000)).toEqual(["served", "served"]);
+  expect(await askAt(end + 1)).toEqual(["closed", "served"]);
 });
 
 test("refuses a certificate that another authority has signed", async () => {
