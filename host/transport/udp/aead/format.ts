@@ -25,7 +25,7 @@
  */
 
 import { createCipheriv, createDecipheriv, createHmac, timingSafeEqual } from "node:crypto";
-import type { NodeId } from "../../../traits/transport.js";
+import { type NodeId, TransportError } from "../../../traits/transport.js";
 import type { ClusterKey } from "./keys.js";
 
 export const KIND = { request: 1, agree: 2, message: 3 } as const;
@@ -169,4 +169,14 @@ function clusterBytes(cluster: bigint): Uint8Array {
 
 function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** @throws {TransportError} if the runtime lacks the cipher. A node would otherwise start, and never hear a peer */
+export function expectCipher(): void {
+  try {
+    sealMessage(0, new Uint8Array(32), 0, new Uint8Array(1));
+  } catch (cause) {
+    const problem = `UDP with a key needs the cipher ${CIPHER}, which this runtime lacks, as Bun does`;
+    throw new TransportError(`${problem}: run this member on Node`, { cause });
+  }
 }

@@ -9,6 +9,7 @@ import type { NodeId } from "../../../traits/transport.js";
 import {
   decodeHandshake,
   encodeHandshake,
+  expectCipher,
   type Handshake,
   KIND,
   messageHead,
@@ -95,6 +96,7 @@ export class Sealer {
   #keys: readonly ClusterKey[];
 
   constructor(options: SealerOptions) {
+    expectCipher();
     this.#options = options;
     this.#random = options.random ?? randomBytes;
     this.#keys = options.keys.current;
