@@ -52,6 +52,11 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     return (await once(createInterface(server.stdout), "line"))[0];
   }
 
+  it("takes a key for UDP, or says that it lacks the cipher", async () => {
+    const printed = await run(projectWithPrograms(), program, [...flags, "udp-key.mjs"]);
+    expect(printed).toMatch(name === "Bun" ? /^TransportError: .*cipher.*run this member on Node$/ : /^accepted$/);
+  });
+
   exhaustiveTest("passes the library's tests", { timeout: SUITES_TIMEOUT + 20_000 }, async () => {
     const args = [
       ...flags,

@@ -77,7 +77,7 @@ it.each([
 
 it.each([
   ["#SECRET\n", 1],
-  ["//SECRET, ;SECRET", 2],
+  ["//SECRET,;SECRET", 2],
   ["a long phrase with spaces is a secret too,SECRET", 2],
   ["+SECRET ,\r\n\n/SECRET, aSECRET\n", 3],
 ])("finds no comment in %j", (text, count) => {

@@ -6,5 +6,5 @@ try {
   new UdpTransport({ cluster: 1n, id: 1, host: "127.0.0.1", port: 0, keys });
   console.log("accepted");
 } catch (error) {
-  console.log(`${error.name}: ${error.message}`);
+  console.log(String(error));
 }
