@@ -14,7 +14,7 @@ class WithheldContextError extends Error {}
 export class Authorizer {
   constructor(
     private readonly authorize: Authorize,
-    private readonly target: Pick<CallTarget, "isStopping" | "runtime">,
+    private readonly target: Pick<CallTarget, "callerIdOf" | "isStopping" | "runtime">,
     private readonly notice: Notify,
   ) {}
 
@@ -33,16 +33,23 @@ export class Authorizer {
 
   /**
    * Checks that the caller may send some command, because a session takes a log entry and a slot in a table.
+   * @returns the caller, as {@link callerOf} does
    * @throws {HttpError | NotAppliedError}
    */
-  async checkSession(context: CallContext, commands: Iterable<string>): Promise<void> {
+  async checkSession(context: CallContext, commands: Iterable<string>): Promise<unknown> {
     let isLoggedIn = true;
     for (const name of commands) {
       const verdict = await this.#ask(context, { kind: "command", name }, "commands");
-      if (verdict) return;
+      if (verdict) return verdict === true ? undefined : verdict;
       isLoggedIn &&= verdict === false;
     }
     throw refusal(isLoggedIn ? false : undefined, "commands");
+  }
+
+  /** The id by which a client recognizes a caller; undefined without a valid one. The call itself reports a bad one. */
+  async idOf(context: CallContext, caller: unknown): Promise<string | undefined> {
+    const id = caller === undefined ? undefined : this.target.callerIdOf?.(caller);
+    return id && this.#within(context.timeLeft(), id).catch(() => undefined);
   }
 
   /**
@@ -66,9 +73,9 @@ export class Authorizer {
     }
   }
 
-  #within(ms: number, verdict: PromiseLike<unknown>): Promise<unknown> {
+  #within<Value>(ms: number, verdict: PromiseLike<Value>): Promise<Value> {
     let cancel = () => {};
-    return new Promise((resolve, reject) => {
+    return new Promise<Value>((resolve, reject) => {
       cancel = this.target.runtime.after(ms, () =>
         reject(markSlowCheck(new NotAppliedError(`it did not finish within ${ms} ms`))),
       );

@@ -9,9 +9,21 @@ import { kindOf } from "../base/checks.js";
 import type { Transfer } from "../base/memory-budget.js";
 import { repeat } from "../base/runtime.js";
 import { isTransient } from "../client/replica/errors.js";
-import { type BatchCommand, EVENT_STREAM_TYPE, MAX_BATCH_BYTES, MAX_REQUEST_MS } from "../client/replica/protocol.js";
+import {
+  type BatchCommand,
+  EVENT_STREAM_TYPE,
+  MAX_BATCH_BYTES,
+  MAX_REQUEST_MS,
+  type Reply,
+} from "../client/replica/protocol.js";
 import { uploadTimeOf } from "../client/uploads.js";
-import { HttpError, type HttpErrorName, methodNotAllowed, RETRY_AFTER_SECONDS } from "../http/http-error.js";
+import {
+  HttpError,
+  type HttpErrorName,
+  methodNotAllowed,
+  notLoggedIn,
+  RETRY_AFTER_SECONDS,
+} from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import { Authorizer } from "./authorizer.js";
@@ -202,10 +214,16 @@ export class CallProtocol {
   async #batch(context: CallContext): Promise<void> {
     const [{ format }, { budget }] = [context, this.target];
     this.#expectSessions();
-    const { commands, lowest, session } = parseBatch(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
+    const batch = parseBatch(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
+    const { commands, lowest, session } = batch;
     // The commands keep their order, however long each one's authorization takes.
-    const callers = await Promise.allSettled(commands.map(async ([, name]) => this.#admit(context, "command", name)));
-    const encode = (result: unknown) => format.encode({ result });
+    const callers = await Promise.allSettled(
+      commands.map(([, name]) => this.#admitCommand(context, name, batch.callerId)),
+    );
+    const identity =
+      batch.wantsCallerId &&
+      (await this.#identify(context, callers.find((each) => each.status === "fulfilled")?.value));
+    const encode = (result: unknown) => format.encode({ result, ...identity });
     const { cancel, signal, timeout } = this.#limitsOfBatch(context);
     const transfers: Transfer[] = [];
     const recipient: Recipient = {
@@ -224,13 +242,26 @@ export class CallProtocol {
         const options = { caller: admitted.value, encode, key: key ?? undefined, recipient, signal, ticket, timeout };
         return await this.target.command(name, decodeInput(CBOR_FORMAT, bytes), options);
       } catch (error) {
-        return format.encode(context.report(error, name));
+        return format.encode({ ...context.report(error, name), ...identity });
       }
     };
     const replies = await Promise.all(commands.map(submit));
     cancel?.();
     for (const transfer of transfers) transfer.release();
     await context.send(format.join(replies.splice(0)));
+  }
+
+  /** Admits a command of a batch. If the client has renewed its login, the caller must have this id. */
+  async #admitCommand(context: CallContext, name: string, callerId: string | undefined): Promise<unknown> {
+    const caller = await this.#admit(context, "command", name);
+    if (callerId === undefined || callerId === (await this.#authorizer?.idOf(context, caller))) return caller;
+    throw notLoggedIn(`the login has changed since command "${name}" was called`);
+  }
+
+  /** The field of a reply that identifies its caller. */
+  async #identify(context: CallContext, caller: unknown): Promise<Pick<Reply, "callerId">> {
+    const callerId = await this.#authorizer?.idOf(context, caller);
+    return callerId === undefined ? {} : { callerId };
   }
 
   /**
@@ -251,10 +282,11 @@ export class CallProtocol {
   async #openSession(context: CallContext): Promise<void> {
     const { randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length)) } = this.options;
     this.#expectSessions();
-    await this.#authorizer?.checkSession(context, this.#served("command"));
+    const caller = await this.#authorizer?.checkSession(context, this.#served("command"));
+    const identity = await this.#identify(context, caller);
     const session = 1 + Number(new DataView(new Uint8Array(randomBytes(8)).buffer).getBigUint64(0, true) >> 12n);
     await this.target.openSession?.(session, { timeout: context.timeLeft() });
-    await context.send(context.format.encode({ result: session }));
+    await context.send(context.format.encode({ result: session, ...identity }));
   }
 
   /**

@@ -64,5 +64,7 @@ export interface CallTarget {
   confirm?(name: string, options: { readonly timeout: number; readonly consistency: Consistency }): Promise<unknown>;
   /** Opens a client's session. A target without this method refuses idempotency keys, sessions and batches. */
   openSession?(session: number, options: { readonly timeout: number }): Promise<void>;
+  /** A hash of a caller, without the fields that the machine's schema drops. Rejects if the caller is not valid. */
+  callerIdOf?(caller: unknown): Promise<string>;
   notice(notice: KnownNotice): void;
 }

@@ -3,10 +3,14 @@
 import { kindOf } from "../base/checks.js";
 import { clientBytesFor, MemoryBudget } from "../base/memory-budget.js";
 import { heapLimitBytes, processMemoryBytes } from "../base/system.js";
+import { checkData, encodeData } from "../machine/codec.js";
+import { validateCaller } from "../machine/inputs.js";
+import { encodeBase64 } from "../machine/json.js";
 import { TICKET } from "../replica/calls/commands.js";
 import { DELIVERY, Delivery } from "../replica/calls/delivery.js";
 import { Events } from "../replica/events.js";
 import { RunningReplica } from "../replica/replica.js";
+import { fingerprintOf } from "../replica/state/callers.js";
 import type { Body, CallTarget } from "./call-target.js";
 
 /** The share of the heap that clients may hold. A result also exists as a value and as a text while it is encoded. */
@@ -62,6 +66,11 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
       calls.watches.results(name, input, withCaller({ consistency, signal, timeout }, caller), budget, onSlow),
     confirm: (name, options) => calls.confirm(name, options),
     openSession: (session, options) => calls.openSession(session, options),
+    async callerIdOf(given) {
+      const caller = hasCallers ? await validateCaller(replica.operations.machine, given) : given;
+      checkData(caller, "authorize", "caller");
+      return encodeBase64(fingerprintOf(encodeData(caller)));
+    },
     notice: (notice) => events.notice(notice),
   };
 }

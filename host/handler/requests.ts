@@ -99,10 +99,13 @@ export function refusePreconditions({ headers, method }: HttpRequest): void {
     throw badRequest("If-Match and If-None-Match do not apply to calls: compare in the command");
 }
 
-export function parseBatch(body: unknown): Batch {
-  const { commands, lowest, session } = Object(body) as Record<string, unknown>;
-  if (isCount(session) && isCount(lowest) && isList(commands, MAX_BATCH_COMMANDS, isBatchCommand))
-    return { session, lowest, commands };
+/** Parses a `Batch` or a `BoundBatch`. */
+export function parseBatch(body: unknown): Batch & { readonly callerId: string | undefined } {
+  const { batch = body, callerId } = Object(body) as Record<string, unknown>;
+  const { commands, lowest, session, wantsCallerId } = Object(batch) as Record<string, unknown>;
+  const isCallerId = callerId === undefined || typeof callerId === "string";
+  if (isCallerId && isCount(session) && isCount(lowest) && isList(commands, MAX_BATCH_COMMANDS, isBatchCommand))
+    return { session, lowest, commands, callerId, ...(wantsCallerId === true && { wantsCallerId }) };
   const form = `a session, its lowest sequence number and up to ${MAX_BATCH_COMMANDS} commands`;
   throw badRequest(`this is no batch of ${form}: use ${Path.COMMAND}NAME`);
 }

@@ -4,15 +4,16 @@
  * batch.
  */
 
+import { reasonOf } from "../../base/fs-errors.js";
 import { yieldTick } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import { type Admission, type CallLimits, type CallOptions, NotAppliedError } from "../../replica/calls/limits.js";
 import { SMALL_BODY_BYTES } from "../uploads.js";
 import { Attempts } from "./attempts.js";
+import type { CommandLogin } from "./command-login.js";
 import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isConstant, isTransient, isUnknownName } from "./errors.js";
-import { type Login, sharedHeaders } from "./login.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
 
 /** How far a command's sequence number may be ahead of the oldest without an outcome. The cluster allows no more. */
@@ -24,7 +25,7 @@ export interface Command {
   readonly name: string;
   readonly input: Uint8Array;
   readonly key: string | null;
-  readonly login: Login | undefined;
+  readonly login: CommandLogin | undefined;
   /** The call's whole time limit, in ms. */
   readonly timeout: number;
 }
@@ -50,6 +51,8 @@ export class ClientSession {
   readonly #closed = new AbortController();
   /** If the awaited batch is large, its commands without an outcome. The upload ends when all are given up. */
   #uploading: Set<Pending> | undefined;
+  /** The logins that are being renewed. No batch is sent meanwhile, so that the commands keep their order. */
+  readonly #renewals: Promise<void>[] = [];
   #session = 0;
   #sequence = 0;
   #idleSince = 0;
@@ -68,7 +71,7 @@ export class ClientSession {
   }
 
   submit(command: Command, options: CallOptions | undefined): Promise<unknown> {
-    const { input, name, timeout } = command;
+    const { input, login, name, timeout } = command;
     // Also after a refusal, so that the session becomes idle again.
     if (!this.#isSending) void this.#sendAll();
     return new Promise((resolve, reject) => {
@@ -88,6 +91,11 @@ export class ClientSession {
         openAttempts: 0,
       };
       this.#pending.add(pending);
+      // Nothing has been sent, and another try might get the headers of a later user.
+      login?.headers.catch((cause: unknown) => {
+        const message = `command "${name}" did not run: the option headers has failed: ${reasonOf(cause)}`;
+        this.#remove(pending)?.reject(new NotAppliedError(message, { cause }));
+      });
     });
   }
 
@@ -98,6 +106,7 @@ export class ClientSession {
     for (;;) {
       // The calls of one tick share a batch.
       await yieldTick(runtime);
+      while (this.#renewals.length > 0) await this.#renewals.pop();
       if (this.#pending.size === 0) break;
       const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
       this.isRetrying = failure !== undefined;
@@ -113,16 +122,17 @@ export class ClientSession {
   /** Opens a session. Returns the failure if another attempt is needed. */
   async #openSession(): Promise<Failure | undefined> {
     const { signal } = this.#closed;
-    const first = this.#nextBatch();
-    const headers = () => sharedHeaders(this.endpoints, first);
+    const [{ login } = {}] = this.#pending;
+    const headers = () => login?.headers ?? this.endpoints.headers();
     const timeout = [...this.#pending].reduce((longest, each) => Math.max(longest, each.timeout), 0);
     const onReply = (reply: Reply) => {
+      login?.learn(reply);
       if ("result" in reply) this.#session = reply.result as number;
       else if (isTransient(reply)) return;
       else
         for (const pending of this.#pending)
-          if (pending.login?.id === first[0]?.login?.id)
-            this.#giveUp(pending, errorOf({ ...reply, definite: true }) as Error);
+          if (pending.login?.id === login?.id)
+            this.#refuse(pending, reply, errorOf({ ...reply, definite: true }) as Error);
       this.#attempts.abort();
     };
     const reply = await this.#attempts.send({
@@ -145,13 +155,16 @@ export class ClientSession {
       commands: sent.map(({ input, key, name, sequence }) => [sequence, name, input, key]),
     };
     for (const pending of sent) pending.openAttempts++;
-    const body = encodeData(batch);
+    const login = sent[0]?.login;
+    const body = encodeData(login?.bodyOf(batch) ?? batch);
+    // The body and the headers belong together, even if a late refusal renews the login.
+    const headers = login?.headers;
     let received: { readonly failure: Failure | undefined } | undefined;
     if (body.length > SMALL_BODY_BYTES) this.#uploading = new Set(sent);
     const reply = await this.#attempts.send({
       path: Path.BATCH,
       body,
-      headers: () => sharedHeaders(this.endpoints, sent),
+      headers: () => headers ?? this.endpoints.headers(),
       signal: this.#closed.signal,
       timeout: Math.max(...sent.map(({ timeout }) => timeout)),
       onReply: (each) => {
@@ -187,6 +200,7 @@ export class ClientSession {
   }
 
   #receive(pending: Pending, reply: Reply): Failure | undefined {
+    pending.login?.learn(reply);
     if ("result" in reply) this.#remove(pending)?.resolve(reply.result);
     else if (reply.thrown !== undefined) this.#remove(pending)?.reject(errorOf(reply));
     else {
@@ -195,12 +209,23 @@ export class ClientSession {
       // The member advises a new key, with which the command could take effect twice.
       const mayBeOwnKey = reply.error === "key reused" && pending.openAttempts > 0;
       const message = mayBeOwnKey ? "its key is in use, perhaps by an earlier attempt of this call" : reply.message;
-      const error = errorOf({ ...reply, message }) as Error;
+      const failure = { ...reply, message };
+      const error = errorOf(pending.login?.explain(failure) ?? failure) as Error;
       // The command may have changed the login, and a browser may have sent it again. A page still needs the status.
       if (this.endpoints.mayResend && !isConstant(reply)) Object.assign(error, { definite: false });
-      this.#giveUp(pending, error);
+      this.#refuse(pending, reply, error);
     }
     return undefined;
+  }
+
+  /** Gives up a command that a member has refused, unless its caller has a new login. */
+  #refuse(pending: Pending, refusal: Failure, error: Error & { readonly definite?: boolean }): void {
+    const renewal = pending.login?.renewAfter(refusal)?.then((isRenewed) => {
+      if (!isRenewed) this.#giveUp(pending, error);
+      else if (error.definite === false) pending.openAttempts++;
+    });
+    if (renewal === undefined) this.#giveUp(pending, error);
+    else this.#renewals.push(renewal);
   }
 
   /** Whether a refusal may be that of a browser's own second request, although its first one was accepted. */

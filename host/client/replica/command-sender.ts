@@ -7,8 +7,9 @@ import { StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
 import type { CallLimits } from "../../replica/calls/limits.js";
 import { ClientSession } from "./client-session.js";
+import { CommandLogin } from "./command-login.js";
 import type { Endpoints } from "./endpoints.js";
-import { currentLogin } from "./login.js";
+import { withinAttempt } from "./login.js";
 
 /**
  * The most sessions, and so the most batches in flight. Further logins share them. Otherwise a header that differs for
@@ -20,6 +21,7 @@ export class CommandSender {
   /** The sessions with pending commands, by the id of their login. */
   readonly #busy = new Map<unknown, ClientSession>();
   readonly #idle: ClientSession[] = [];
+  readonly #callerIds = new Map<unknown, string>();
   /** The number of commands that have gone to the session of another login. */
   #shared = 0;
 
@@ -39,11 +41,13 @@ export class CommandSender {
   }
 
   submit(name: string, input: Uint8Array, options: CommandOptions | undefined): Promise<unknown> {
-    const login = currentLogin(this.endpoints);
+    const { endpoints } = this;
+    const login = endpoints.hasChangingLogin ? new CommandLogin(endpoints, this.#callerIds) : undefined;
     const command = { name, input, login, key: options?.key ?? null, timeout: options?.timeout ?? this.timeout };
-    if (login === undefined) return this.#sessionOf(undefined).submit(command, options);
+    if (login === undefined || !endpoints.hasManyLogins) return this.#sessionOf(undefined).submit(command, options);
     const effect = `command "${name}" did not run: the option headers has not finished`;
-    return this.limits.wait(login.identify(), options, input.length, effect).then(([, timeout]) => {
+    const identified = withinAttempt(endpoints, login.headers);
+    return this.limits.wait(identified, options, input.length, effect).then(([, timeout]) => {
       if (this.signal.aborted) throw new StoppedError("the client is closed");
       return this.#sessionOf(login.id).submit(command, { signal: options?.signal, timeout });
     });

@@ -83,6 +83,8 @@ export interface Endpoints {
   readonly hasOwnFetch: boolean;
   /** The application's headers, for the present async context. */
   readonly headers: () => Promise<RequestHeaders>;
+  /** Whether the headers come from a function, so that the login may change at any time. */
+  readonly hasChangingLogin: boolean;
   /** Whether the headers may differ between the client's callers. */
   readonly hasManyLogins: boolean;
   readonly attemptTimeout: number;

@@ -24,13 +24,8 @@ export class Login {
   }
 
   /** Finds the first `id`. It never rejects or hangs: the call's attempts repeat and report a failure of `headers`. */
-  identify(): Promise<void> {
-    const { attemptTimeout, runtime } = this.endpoints;
-    return new Promise((resolve) => {
-      const cancel = runtime.after(attemptTimeout, resolve);
-      const end = () => resolve(cancel());
-      this.read().then(end, end);
-    });
+  identify(): Promise<unknown> {
+    return withinAttempt(this.endpoints, this.read());
   }
 
   /** An async function keeps its context, whoever wakes it. Unlike `node:async_hooks`, that works in every runtime. */
@@ -50,13 +45,24 @@ export class Login {
   }
 }
 
+/** Waits for headers for the time of one attempt; undefined if they are late, or have failed. */
+export function withinAttempt(
+  { attemptTimeout, runtime }: Endpoints,
+  headers: Promise<RequestHeaders>,
+): Promise<RequestHeaders | undefined> {
+  return new Promise((resolve) => {
+    const cancel = runtime.after(attemptTimeout, () => resolve(undefined));
+    headers.then(resolve, () => resolve(undefined)).then(cancel);
+  });
+}
+
 /** The login of the present caller; undefined if all calls of the client have the same headers. */
 export function currentLogin(endpoints: Endpoints): Login | undefined {
   return endpoints.hasManyLogins ? new Login(endpoints) : undefined;
 }
 
 /**
- * The headers of a request that several calls share. They are read anew, because a token may have been refreshed.
+ * The headers of a stream that several live queries share. They are read anew, because a token may have been refreshed.
  * Rejects if they differ by now. The request is then not sent, and the next attempt groups the calls by their new ids.
  */
 export async function sharedHeaders(

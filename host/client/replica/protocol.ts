@@ -52,6 +52,17 @@ export interface Batch {
   /** The client no longer waits for any command below this sequence number. */
   readonly lowest: number;
   readonly commands: readonly BatchCommand[];
+  /** Asks for the `callerId` in the commands' replies. */
+  readonly wantsCallerId?: true;
+}
+
+/**
+ * A batch whose commands must run only for this caller. It is not a further field of {@link Batch}, so that a member
+ * that cannot check the caller refuses it.
+ */
+export interface BoundBatch {
+  readonly callerId: string;
+  readonly batch: Batch;
 }
 
 export interface Failure {
@@ -70,4 +81,7 @@ export interface Failure {
   readonly thrown?: Readonly<Record<string, unknown>>;
 }
 
-export type Reply = { readonly result: unknown } | Failure;
+export type Reply = ({ readonly result: unknown } | Failure) & {
+  /** A hash of the caller that `authorize` has named. It stays the same when that caller's token is refreshed. */
+  readonly callerId?: string;
+};

@@ -4,6 +4,7 @@ import type { HostMutant } from "../mutant.js";
 
 const ERRORS = ["tests/host/handler/errors.test.ts"];
 const LOGINS = ["tests/host/client/replica/logins.test.ts"];
+const RETRIES = ["tests/host/client/replica/command-login.test.ts"];
 
 export const CALL_MUTANTS: readonly HostMutant[] = [
   {
@@ -53,6 +54,22 @@ export const CALL_MUTANTS: readonly HostMutant[] = [
     text: ".size === 1",
     instead: ".size > 0",
     tests: LOGINS,
+  },
+  {
+    name: "calls-retry-with-the-present-login",
+    rule: "A command's retries have the headers from the time of its call.",
+    file: "host/client/replica/client-session.ts",
+    text: "headers ?? this.endpoints.headers(),",
+    instead: "this.endpoints.headers(),",
+    tests: RETRIES,
+  },
+  {
+    name: "calls-take-any-renewed-login",
+    rule: "A command with renewed headers runs only for its first caller.",
+    file: "host/handler/call-protocol.ts",
+    text: "callerId === undefined || callerId ===",
+    instead: "true || callerId ===",
+    tests: RETRIES,
   },
   {
     name: "calls-trust-the-refusal-of-a-resent-command",

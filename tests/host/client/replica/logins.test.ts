@@ -46,7 +46,7 @@ it("shares requests and streams only among equal headers, and reuses the session
   for (const route of ["watch", "sessions"]) expect(usersAt(route)).toEqual(["ada", "bob"]);
 });
 
-it("separates the calls of a request if one caller's login changes before a retry", async () => {
+it("separates live queries if one caller's login changes before a retry, while commands keep theirs", async () => {
   const contexts = [{ user: "guest" }, { user: "guest" }] as const;
   const respond = (request: ScriptedRequest) => {
     const isEarly = routeOf(request) !== "sessions" && contexts[0].user === "guest";
@@ -60,7 +60,7 @@ it("separates the calls of a request if one caller's login changes before a retr
   await pass(10);
   Object.assign(contexts[0], { user: "ada" });
   await pass(1000);
-  expect(await results).toEqual(["ada", "guest", "ada", "guest"]);
+  expect(await results).toEqual(["guest", "guest", "ada", "guest"]);
 });
 
 it("lets no user's trouble hold up or fail another", async () => {
