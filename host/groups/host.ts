@@ -188,6 +188,7 @@ export class GroupHost<Result> {
       });
       isOpen = true;
       this.#timers.start();
+      await this.#stores.start();
       await this.#startRoster();
       await this.#transport.start();
       this.#scrubber.start();

@@ -57,13 +57,15 @@ const FORMAT = 3;
  * The highest cluster version of this program. It rises with every kind, field or length that older programs do
  * not know.
  */
-export const CLUSTER_VERSION = 4;
+export const CLUSTER_VERSION = 5;
 /** The version that brought users. */
 const AUTH_VERSION = 2;
 /** The version that brought the cluster's identity. */
 export const IDENTITY_VERSION = 4;
 /** From this version on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */
 export const WHOLE_LEASE_VERSION = 4;
+/** From this version on, snapshot files have their new names. */
+export const RENAMED_SNAPSHOTS_VERSION = 5;
 const KINDS = [
   "put",
   "deleteRange",

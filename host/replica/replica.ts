@@ -380,6 +380,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       mayLackCode: (version) => this.#lone.isAlone || version < (parts.record.facts.copiedVersion ?? 0),
       acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
       onActivated: (before, index) => this.#guards.activated(before, index),
+      onClusterVersion: (version) => parts.onClusterVersion?.(version),
       onRaised: (index) => this.#guards.raised(index),
       onLoaded: (stateVersion) => {
         expectOwnMigrations(machine, loaded.store, parts);

@@ -2,7 +2,7 @@
 
 import { isLockFile } from "./fs/lock/lock-file.js";
 import { finalName } from "./fs/replace-file.js";
-import { isPartial, snapshotIndex } from "./fs/snapshot-names.js";
+import { isPartial, RENAME_MARK, snapshotIndex } from "./fs/snapshot-names.js";
 import { LOG_TRACES } from "./wal/recovery.js";
 import { isSegmentFile } from "./wal/segment.js";
 
@@ -14,6 +14,7 @@ export function isStorageFile(name: string): boolean {
     isSegmentFile(final) ||
     snapshotIndex(final) !== undefined ||
     isPartial(name) ||
+    name === RENAME_MARK ||
     isLockFile(name)
   );
 }

@@ -1,6 +1,6 @@
 /**
  * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
- * Format 1: JSON, with a checksum of its `facts`. Formats 2 and 3 are the same, and are written only with facts that an earlier release must not ignore.
+ * Format 1: JSON, with a checksum of its `facts`. Formats 2 to 4 are the same, and are written only with facts that an earlier release must not ignore.
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";
@@ -8,7 +8,7 @@ import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 
 export const ROSTER_FILE = "roster.json";
-const FORMAT = 3;
+const FORMAT = 4;
 
 /** Commands by their index, each with the low word of its entry's seed, which tells it from one that replaces it. */
 export type SkippedCommands = Readonly<Record<number, number>>;
@@ -53,6 +53,8 @@ export interface MemberFacts {
   readonly skipped?: SkippedCommands | undefined;
   /** The entries from which on METALRAFT_SKIP has turned a command off (replica/state/skip-rules.ts). Never empty. */
   readonly skipRules?: SkippedCommands | undefined;
+  /** Set before a replica renames its `.snap` files (storage/snapshot/names.ts). */
+  readonly hasRenamedSnapshots?: true;
   /** The latest resync order that a replica knows. */
   readonly resync?: ResyncOrder;
 }
@@ -148,7 +150,7 @@ export function parseFacts<Facts>(text: string | undefined): Facts | undefined {
       `the member's record has format ${file.format}, and this release reads format ${FORMAT}: upgrade metalraft on this member`,
     );
   }
-  return [1, 2, FORMAT].includes(file.format as number) && file.checksum === checksumOf(file.facts)
+  return [1, 2, 3, FORMAT].includes(file.format as number) && file.checksum === checksumOf(file.facts)
     ? file.facts
     : undefined;
 }
@@ -157,7 +159,12 @@ function checksumOf(facts: unknown): number {
   return portableCrc32c(new TextEncoder().encode(JSON.stringify(facts)));
 }
 
+function formatOf({ hasRenamedSnapshots, skipped, skipRules }: MemberFacts): number {
+  if (hasRenamedSnapshots) return 4;
+  if (skipRules !== undefined) return 3;
+  return skipped === undefined ? 1 : 2;
+}
+
 function format(facts: MemberFacts): string {
-  const format = facts.skipRules !== undefined ? 3 : facts.skipped !== undefined ? 2 : 1;
-  return `${JSON.stringify({ format, facts, checksum: checksumOf(facts) })}\n`;
+  return `${JSON.stringify({ format: formatOf(facts), facts, checksum: checksumOf(facts) })}\n`;
 }

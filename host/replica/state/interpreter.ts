@@ -148,6 +148,8 @@ export interface InterpreterOptions extends VersionsOptions {
   onActivated?(before: MachineVersion, index: number): void;
   /** Called when an entry has raised the cluster version. */
   onRaised?(index: number): void;
+  /** Called with the cluster version whenever an entry or a snapshot sets it. */
+  onClusterVersion?(version: number): void;
   /** Called before a snapshot or a peer's state at this index replaces a durable store. */
   beforeCopy?(index: number, version: number): Promise<void>;
   /** Called before a snapshot at this index replaces the state, while the old state is still whole. */
@@ -363,6 +365,7 @@ export class Interpreter {
       const before = this.versions.clusterVersion;
       this.versions.raise(checkClusterVersion(body as number), entry.caller && (decodeData(entry.caller) as string));
       if (this.versions.clusterVersion > before) this.#options.onRaised?.(index);
+      this.#options.onClusterVersion?.(this.versions.clusterVersion);
       this.#notifications.push(() => this.#calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
@@ -482,6 +485,7 @@ export class Interpreter {
     await this.openStore(head.index + 1);
     this.index = head.index;
     this.versions.clusterVersion = clusterVersion;
+    this.#options.onClusterVersion?.(clusterVersion);
     this.versions.secret = head.secret;
     this.identity = head.identity;
     this.#time = head.time;

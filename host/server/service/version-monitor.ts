@@ -63,6 +63,7 @@ export class VersionMonitor {
   #cancel: () => void = () => undefined;
   #isStopped = false;
   #isAsking = false;
+  #isKept = false;
   /** Whether this node has begun rounds of questions, and the cluster version has not settled since. */
   #hasAsked = false;
   /** The cluster version after the last round. */
@@ -97,6 +98,7 @@ export class VersionMonitor {
 
   /** Asks the members for their versions until all support the latest. Call this when the leader changes. */
   run(): void {
+    this.#keepVersion();
     if (this.#isAsking || this.#isStopped || (this.#isSettled() && !this.#hasAsked)) return;
     this.#cancel();
     this.#isAsking = true;
@@ -107,10 +109,20 @@ export class VersionMonitor {
       .finally(() => {
         this.#isAsking = false;
         this.#known = this.#options.version();
+        this.#keepVersion();
         if (this.#known > before && !this.#isStopped) this.#options.onRaised();
         if (this.#isSettled()) this.#hasAsked = false;
         else if (!this.#isStopped) this.#cancel = this.#options.runtime.after(ROUND_MS, () => this.run());
       });
+  }
+
+  /** Records the latest version on a member that no leader has prepared, because it joined later or was down. */
+  #keepVersion(): void {
+    if (this.#isKept || this.#isStopped || !this.#isSettled()) return;
+    this.#isKept = true;
+    this.#options.record.keepVersion(CLUSTER_VERSION).catch(() => {
+      this.#isKept = false;
+    });
   }
 
   stop(): void {

@@ -1,10 +1,18 @@
 /** The names of snapshot files. They often share a directory with a log. */
 
-const NAME = /^snapshot-(\d{16})\.snap$/;
+const NAME = /^snapshot-(\d{16})\.(?:image|snap)$/;
 const PARTIAL = /^snapshot-\d{16}\.\d+\.new$/;
 
-export function snapshotFile(directory: string, index: number): string {
-  return `${directory}/snapshot-${String(index).padStart(16, "0")}.snap`;
+/** The empty file that lets a node without cluster versions rename its `.snap` files (snapshot/names.ts). */
+export const RENAME_MARK = "no-snap-files";
+
+/** @param isOld asks for the name that releases up to 2.0.0 read */
+export function snapshotFile(directory: string, index: number, isOld = false): string {
+  return `${directory}/snapshot-${String(index).padStart(16, "0")}.${isOld ? "snap" : "image"}`;
+}
+
+export function isOldSnapshot(name: string): boolean {
+  return name.endsWith(".snap");
 }
 
 /** The file of a snapshot that is being written; `attempt` distinguishes those with the same index. */

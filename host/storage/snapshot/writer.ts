@@ -26,7 +26,8 @@ export interface FileNames {
   readonly directory: string;
   /** The file's name until the snapshot is committed. */
   readonly partial: string;
-  readonly final: string;
+  /** Returns its name from then on. It is called in the tick of the renaming. */
+  final(): string;
 }
 
 export class FileWriter implements SnapshotWriter {
@@ -78,7 +79,7 @@ export class FileWriter implements SnapshotWriter {
       await file.sync();
       this.closeFile();
       this.beforeRename?.();
-      this.fs.rename(partial, final);
+      this.fs.rename(partial, final());
       await this.fs.syncFolder(directory);
     };
     await this.enqueue(() => this.onDisk(complete));

@@ -34,7 +34,7 @@ const MAX_BACKUP_AGE_MS = 3000;
 const COMPACTION_MS = 4000;
 const KEPT_REVISIONS = 30;
 /** The choices for which files survive the loss of a log. */
-const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.snap$/];
+const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.(image|snap)$/];
 
 export interface ClusterPlan {
   /** Names the cluster in reports, and begins its values. */

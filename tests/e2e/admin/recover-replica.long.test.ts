@@ -22,7 +22,7 @@ test("the replica goes on without the lost command, at its own address", async (
   for (const note of ["first", "second", "third"]) await before.commands.add(note);
   await before.stop();
   // As after a crash: the snapshot of a clean stop would cover the damage.
-  for (const name of readdirSync(options.data).filter((file) => file.endsWith(".snap")))
+  for (const name of readdirSync(options.data).filter((file) => file.endsWith(".image")))
     rmSync(join(options.data, name));
   const file = join(options.data, "wal-0000000001.log");
   const bytes = readFileSync(file);

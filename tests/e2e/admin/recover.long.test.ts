@@ -69,7 +69,7 @@ describe.each([
   test("goes on alone, with all that it had, and grows again", async () => {
     const cluster = await lostCluster(flags);
     const before = contents(cluster.data(1));
-    expect([...before.keys()].filter((name) => name.endsWith(".snap")).length > 1).toBe(flags.length > 0);
+    expect([...before.keys()].filter((name) => name.endsWith(".image")).length > 1).toBe(flags.length > 0);
 
     const dry = await recover(cluster);
     expect(dry.code).toBe(1);
@@ -104,7 +104,7 @@ describe.each([
 
 test("a newest snapshot that is damaged is left aside, if the one before it and the log say the same", async () => {
   const cluster = await lostCluster(SNAPSHOTS);
-  const snapshots = readdirSync(cluster.data(1)).filter((name) => name.endsWith(".snap"));
+  const snapshots = readdirSync(cluster.data(1)).filter((name) => name.endsWith(".image"));
   expect(snapshots).toHaveLength(2);
   damage(join(cluster.data(1), snapshots.toSorted().at(-1) ?? ""));
   const { code, stderr } = await recover(cluster, "--yes");

@@ -4,10 +4,8 @@ import { BOARD, earlierReleases } from "../../../host/tools/testing/previous-rel
 import { CURRENT_TIER } from "../../../host/tools/testing/tiers.mjs";
 
 /** The releases from which this run upgrades. */
-export const RELEASES = earlierReleases(CURRENT_TIER).map(({ commit, directory, name }) => ({
+export const RELEASES = earlierReleases(CURRENT_TIER).map(({ directory, name }) => ({
   name,
-  /** Whether a cluster that uses no new features can go back to it after its last member was upgraded. Unknown for METALRAFT_EARLIER. */
-  staysCompatible: commit !== undefined,
   /** Starts one of its servers or boards. */
   older: { program: join(directory, BOARD), script: join(directory, "dist/host/cli/main.js") },
   /** Imports the index of a directory below its `host/`. */

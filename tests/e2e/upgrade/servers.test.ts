@@ -1,6 +1,7 @@
 /** Servers of the previous release beside those of this one, over TCP. */
 
-import { test } from "vitest";
+import { readdirSync } from "node:fs";
+import { expect, test } from "vitest";
 import { ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
 import { Kept } from "../../support/processes/kept.js";
 import { RELEASES } from "./older.js";
@@ -10,7 +11,7 @@ const ALL = [1, 2, 3];
 const SHORT_LOG = ["--snapshot-entries", "4", "--keep-entries", "0"];
 
 test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep every write", async (release) => {
-  const { older, staysCompatible } = release;
+  const { older } = release;
   const cluster = await ServeCluster.growing(SHORT_LOG);
   const kept = new Kept(cluster);
   let writes = 0;
@@ -33,5 +34,6 @@ test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep ev
   await replace(3, "SIGTERM");
   await replace(1, "SIGKILL");
   await replace(2, "SIGTERM");
-  if (staysCompatible) await replace(3, "SIGTERM", older);
+  const files = () => ALL.flatMap((id) => readdirSync(cluster.data(id)));
+  await expect.poll(() => files().filter((name) => name.endsWith(".snap"))).toEqual([]);
 });

@@ -50,7 +50,7 @@ export interface HostPart {
 
 export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   readonly network = new MemoryNetwork();
-  readonly #disks: Map<number, FaultyDisk>;
+  readonly disks: Map<number, FaultyDisk>;
   readonly notices: (GroupNotice & { readonly id: number })[] = [];
   /** Whether the groups have snapshot stores, and compare their states. */
   hasSnapshots = true;
@@ -64,7 +64,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     super(HOSTS.length, new TickClock());
     this.#groups = Array.from({ length: groups }, (_, i) => i + 1);
     this.#thresholds = thresholds;
-    this.#disks = new Map(HOSTS.map((id) => [id, new FaultyDisk(sectorBytes)]));
+    this.disks = new Map(HOSTS.map((id) => [id, new FaultyDisk(sectorBytes)]));
   }
 
   async startAll(): Promise<void> {
@@ -142,11 +142,11 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
 
   /** Gives a stopped host an empty disk. */
   loseDisk(id: number): void {
-    this.#disks.set(id, new FaultyDisk());
+    this.disks.set(id, new FaultyDisk());
   }
 
   disk(id: number): FaultyDisk {
-    const disk = this.#disks.get(id);
+    const disk = this.disks.get(id);
     if (disk === undefined) throw new RangeError(`there is no host ${id}`);
     return disk;
   }

@@ -17,7 +17,7 @@ const store = (group = 1) => ({ snapshots: snapshotsOf(cluster.member(1).wal, gr
 const add = (group = 1, options = {}) =>
   cluster.add(cluster.member(1), group, { members, capacity: { keepEntries: 0 }, ...options });
 const restart = () => cluster.stop(1).then(() => cluster.start(1));
-const snapshotFiles = () => [...cluster.disk(1).names.keys()].filter((name) => name.endsWith(".snap"));
+const snapshotFiles = () => [...cluster.disk(1).names.keys()].filter((name) => name.endsWith(".image"));
 
 /** The commands of group 1, which is added if it is closed. */
 async function commands(): Promise<string[] | undefined> {

@@ -135,7 +135,7 @@ describe("a node", () => {
     await first.propose(text("c"));
     await first.stop();
 
-    disk.fault = (_call, file) => (file?.endsWith(".snap") ? "EMFILE" : undefined);
+    disk.fault = (_call, file) => (file?.endsWith(".image") ? "EMFILE" : undefined);
     const error = await makeNode(onDisk(disk))
       .start()
       .then(

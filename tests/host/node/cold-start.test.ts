@@ -40,7 +40,7 @@ class ColdFileSystem extends NodeFileSystem {
     const read = opened.read.bind(opened);
     opened.read = (into, at) => {
       const length = read(into, at);
-      if (!this.#isCached(name, at, at + length) && /\.(log|snap)$/.test(name)) this.waits.push(`${name} at ${at}`);
+      if (!this.#isCached(name, at, at + length) && /\.(log|image)$/.test(name)) this.waits.push(`${name} at ${at}`);
       return length;
     };
     return opened;

@@ -45,7 +45,7 @@ async function filled(machine: object = journal): Promise<string> {
 }
 
 function removeSnapshots(data: string): void {
-  for (const name of readdirSync(data).filter((file) => file.endsWith(".snap"))) rmSync(join(data, name));
+  for (const name of readdirSync(data).filter((file) => file.endsWith(".image"))) rmSync(join(data, name));
 }
 
 function damage(data: string, text: string | Buffer): void {

@@ -203,7 +203,7 @@ test("a dry run names the failing entries, and a recovery that turns the login o
   await call("auth/user/grant", { user: "root", role: "root" });
   await call("auth/enable");
   await server.stop();
-  for (const name of readdirSync(data)) if (name.endsWith(".snap")) rmSync(join(data, name));
+  for (const name of readdirSync(data)) if (name.endsWith(".image")) rmSync(join(data, name));
   const file = join(data, "wal-0000000001.log");
   writeFileSync(file, readFileSync(file, "latin1").replace("$scrypt$", "$broken$"), "latin1");
   const { stderr } = await writtenBy(recovery(data), 1);

@@ -19,7 +19,7 @@ import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 
 export const DIRECTORY = "/node";
 export const LOG = /wal-\d+\.log$/;
-export const SNAPSHOT = /\.snap$/;
+export const SNAPSHOT = /\.image$/;
 const SECTOR = 512;
 const CAPACITY = { ...SMALL, electionTimeout: 200, electionJitter: 200, heartbeat: 40 };
 

@@ -250,7 +250,7 @@ describe("snapshots and whole files", () => {
 
   test("missing segments and snapshots come from a leader", async () => {
     const cluster = await compacted();
-    cluster.remove(3, /\.(log|snap)$/);
+    cluster.remove(3, /\.(log|image)$/);
     await cluster.start(1, 2, 3);
     await cluster.converged();
   });
@@ -265,7 +265,7 @@ describe("snapshots and whole files", () => {
 
   test("a witness gets no data, and gives none", async () => {
     const cluster = await compacted({ witness: 3 });
-    cluster.remove(3, /\.(log|snap)$/);
+    cluster.remove(3, /\.(log|image)$/);
     cluster.flip(1, cluster.find(1, 17));
     await cluster.start(3, 1, 2);
     await cluster.converged();

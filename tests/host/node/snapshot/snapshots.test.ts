@@ -433,7 +433,7 @@ describe("a follower that needs what is compacted", () => {
     const leader = await three.leader();
     await leader.node.snapshot();
     leader.snapshots.read = () => {
-      throw new StorageError("/data/1/snapshot-301.snap is damaged at byte 40: the checksum of a block is wrong");
+      throw new StorageError("/data/1/snapshot-301.image is damaged at byte 40: the checksum of a block is wrong");
     };
     await three.start(away);
     await until(() => three.failures.length > 0);

@@ -40,7 +40,7 @@ const files = (directory = path("data")) => [
 
 /** @returns the log of a copy of the directory without snapshots, as after a crash */
 function copyAsCrashed(): string {
-  cpSync(path("data"), path("crashed"), { recursive: true, filter: (name) => !name.endsWith(".snap") });
+  cpSync(path("data"), path("crashed"), { recursive: true, filter: (name) => !name.endsWith(".image") });
   return path(`crashed/${readdirSync(path("crashed")).find((name) => name.endsWith(".log"))}`);
 }
 

@@ -184,7 +184,7 @@ describe("a replica's backup", () => {
 
   it("is read to its end, while commands and newer snapshots follow", async () => {
     const replica = await start(journal, { data: path("old") });
-    const snapshots = () => readdirSync(path("old")).filter((name) => name.endsWith(".snap"));
+    const snapshots = () => readdirSync(path("old")).filter((name) => name.endsWith(".image"));
     await replica.commands.add("saved");
     const text = await (replica as unknown as RunningReplica).operations.backup(async (_, pieces) => {
       for (let round = 0; round < 3; round++) await replica.commands.add("newer").then(() => replica.node.snapshot());
@@ -267,7 +267,7 @@ describe("a replica's backup", () => {
     const namesake = { ...durableJournal(ledgers()), name: "journal" };
     await expect(start(namesake, { data: path("new"), restore: path("backup") })).rejects.toThrow("this is durable");
     const flags = ["--data", path("new"), "--cluster", "c", "--members", "1=127.0.0.1:1,http=127.0.0.1:2"];
-    const snapshot = path(`old/${readdirSync(path("old")).find((name) => name.endsWith(".snap"))}`);
+    const snapshot = path(`old/${readdirSync(path("old")).find((name) => name.endsWith(".image"))}`);
     expect((await runCli(["restore", path("backup"), ...flags])).stderr).toContain("the option restore");
     expect((await runCli(["restore", snapshot, ...flags])).stderr).toContain("another state machine");
     const port = await freePort();

@@ -38,12 +38,12 @@ test.each(["", '{"clus'])("a pod bootstraps no empty cluster beside a log whose 
 });
 
 test.each([{}, { "wal-1.log": "" }])("a pod bootstraps no empty cluster beside a snapshot and %j", async (files) => {
-  await expect(chooseNode({ ...files, "snapshot-0000000000000005.snap": "" })).rejects.toThrow(
+  await expect(chooseNode({ ...files, "snapshot-0000000000000005.image": "" })).rejects.toThrow(
     /3141592653.*node\.json is damaged/,
   );
 });
 
-test.each([{ "wal-1.log": "" }, { "wal-1.log": "", "node.json": "" }, { "snapshot-0000000000000005.snap": "" }])(
+test.each([{ "wal-1.log": "" }, { "wal-1.log": "", "node.json": "" }, { "snapshot-0000000000000005.image": "" }])(
   "a pod that has only %j goes on as the same node, and creates no cluster",
   async (files) => {
     const set = new StatefulSet({ pod: "m-1", host: "m-{n}", raftPort: 8201, httpPort: 8101 });

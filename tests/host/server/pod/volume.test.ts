@@ -59,7 +59,7 @@ test("an operator's files in the directory of a removed node stay, and pass for 
   const [removed, own] = [await addNode(), await addNode()];
   const directory = join(path, String(removed));
   const snapshot = "snapshot-0000000000000005";
-  const created = ["wal-0000000001.log", "checkpoint.new", "users", `${snapshot}.snap`, `${snapshot}.2.new`];
+  const created = ["wal-0000000001.log", "checkpoint.new", "users", `${snapshot}.image`, `${snapshot}.2.new`];
   created.push(
     "wal-0000000002.log.repair",
     "last-batch",
@@ -68,7 +68,7 @@ test("an operator's files in the directory of a removed node stay, and pass for 
     "owner.json.copy",
     "lock.7.12.ab-cd",
   );
-  const added = ["monday.backup", "node.json.orig", `${snapshot}.snap.saved`];
+  const added = ["monday.backup", "node.json.orig", `${snapshot}.image.saved`];
   for (const name of [...created, ...added]) writeFileSync(join(directory, name), "");
   await volume.markRemoved(removed, 7n);
 

@@ -120,7 +120,7 @@ describe("files", () => {
     expect(await second.open()).toEqual([9]);
     // On Windows, the name of a removed file may stay until the file is closed.
     if (process.platform === "win32") await first.close();
-    expect(readdirSync(directory).sort()).toEqual(["snapshot-0000000000000009.snap", "wal-0000000001.log"]);
+    expect(readdirSync(directory).sort()).toEqual(["snapshot-0000000000000009.image", "wal-0000000001.log"]);
     await first.close();
   });
 
@@ -128,7 +128,7 @@ describe("files", () => {
     const store = new DiskSnapshotStore({ directory });
     await store.open();
     await keep(store, 9, 1, imageOf(50));
-    const file = `${directory}/snapshot-0000000000000009.snap`;
+    const file = `${directory}/snapshot-0000000000000009.image`;
     const sound = readFileSync(file);
     for (let at = 0; at < sound.length; at++) {
       const bytes = Buffer.from(sound);
@@ -143,7 +143,7 @@ describe("files", () => {
       await expect(store.load(9)).rejects.toThrow(`${file} is damaged at byte`);
     }
     writeFileSync(file, sound);
-    writeFileSync(join(directory, "snapshot-0000000000000010.snap"), sound);
+    writeFileSync(join(directory, "snapshot-0000000000000010.image"), sound);
     await expect(store.load(10)).rejects.toThrow("under a wrong name");
     expect((await store.load(9)).image).toEqual(imageOf(50));
   });
@@ -153,7 +153,7 @@ describe("files", () => {
     await store.open();
     const image = imageOf(3 * BLOCK_BYTES);
     await keep(store, 9, 1, image);
-    const file = join(directory, "snapshot-0000000000000009.snap");
+    const file = join(directory, "snapshot-0000000000000009.image");
     const bytes = readFileSync(file);
     const at = bytes.length - 2 * BLOCK_BYTES;
     bytes[at] = (bytes[at] ?? 0) ^ 1;
@@ -218,7 +218,7 @@ describe("crashes", () => {
       disk.releaseOne();
     }
     await turns();
-    const ended = committed && !disk.names.has(`${DIRECTORY}/snapshot-0000000000000001.snap`);
+    const ended = committed && !disk.names.has(`${DIRECTORY}/snapshot-0000000000000001.image`);
     disk.crash(drawFrom(seed));
     const next = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
     const found = await next.open();
