@@ -1,11 +1,11 @@
 /** Runs a program that shares the standard streams of this one, gets its signals, and determines its exit status. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { codeOf } from "../../base/fs-errors.js";
-import { Job } from "./job.js";
+import { endJob, Job } from "./job.js";
+import { startGuard } from "./job-guard.js";
 import { tell, UsageError } from "./output.js";
 
 /** The signals that ask a program to end. SIGHUP is not among them, because it may also ask for a reload. */
@@ -18,10 +18,8 @@ const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
 const SIGNALLED = 128;
 /** The longest wait before an interrupted job gets SIGTERM. Docker kills this process after ten seconds. */
 const CLEANUP_MS = 5000;
-/** The ms between two checks whether a job has ended. */
-const POLL_MS = 100;
-/** The number of checks after which the wait is reported. */
-const QUIET_POLLS = 10;
+/** The ms between two reports to the guard. */
+const REPORT_MS = 500;
 
 /** The exit status that a shell reports for a program that a signal ended. */
 export function statusOf(signal: NodeJS.Signals): number {
@@ -45,9 +43,12 @@ export interface ProgramOptions {
   readonly mark: string;
   /** The ms after which the processes that an interrupted program has left behind get SIGKILL. */
   readonly grace: number;
+  /** Returns the ms after which the job must get SIGKILL if this process is killed now. */
+  readonly timeLeft: () => number;
 }
 
-export function runProgram(program: string, args: readonly string[], { env, grace, mark }: ProgramOptions): Child {
+export function runProgram(program: string, args: readonly string[], options: ProgramOptions): Child {
+  const { env, grace, mark, timeLeft } = options;
   const root = () => (child.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const job = new Job(root, `${mark}=${env[mark]}`);
   let isInterrupted = false;
@@ -61,7 +62,18 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   };
   // The listeners come first, or a signal just after the start would end only this process, and leave the job running.
   for (const signal of SIGNALS) process.on(signal, passOn);
-  const child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
+  const stopGuarding = process.platform === "win32" ? undefined : guard(job, timeLeft, grace / 2);
+  const stop = () => {
+    for (const signal of SIGNALS) process.off(signal, passOn);
+    stopGuarding?.();
+  };
+  let child: ChildProcess;
+  try {
+    child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
+  } catch (error) {
+    stop();
+    throw error;
+  }
   const ended = new Promise<number>((resolve, reject) => {
     child.on("error", (error) => {
       // The program has started, so a signal has failed, as it does for another user's process. The program runs on.
@@ -79,9 +91,6 @@ export function runProgram(program: string, args: readonly string[], { env, grac
     if (isInterrupted) await endJob(job, Math.min(grace / 3, CLEANUP_MS), grace);
     return status;
   });
-  const stop = () => {
-    for (const signal of SIGNALS) process.off(signal, passOn);
-  };
   ended.then(stop, stop);
   const kill: Child["kill"] = (signal) => {
     isInterrupted = true;
@@ -91,17 +100,21 @@ export function runProgram(program: string, args: readonly string[], { env, grac
   return { ended, kill };
 }
 
-/** Waits until a job has ended. Its processes get SIGTERM and SIGKILL after the given ms. */
-async function endJob(job: Job, terminateAfter: number, killAfter: number): Promise<void> {
-  const begun = performance.now();
-  let isTerminated = false;
-  for (let round = 0, pids = job.scan(); pids.size > 0; round++, pids = job.scan()) {
-    const waited = performance.now() - begun;
-    if (round === QUIET_POLLS) tell(`waiting for the command's remaining processes: ${[...pids].join(", ")}`);
-    if (waited >= killAfter) job.kill();
-    // Only once, because a cleanup may start further processes.
-    else if (waited >= terminateAfter && !isTerminated) job.terminate();
-    isTerminated = waited >= terminateAfter;
-    await sleep(POLL_MS);
-  }
+/**
+ * Keeps a guard informed about a job. That also finds the steps without the job's mark while they have a parent.
+ * @returns a function that dismisses the guard
+ */
+function guard(job: Job, timeLeft: () => number, maxWait: number): () => void {
+  const { dismiss, report } = startGuard();
+  const send = (known: readonly string[]) =>
+    report({ mark: job.mark, known, deadline: Date.now() + timeLeft(), maxWait });
+  send([]);
+  let timer = setTimeout(function follow() {
+    send(job.follow());
+    timer = setTimeout(follow, REPORT_MS);
+  });
+  return () => {
+    clearTimeout(timer);
+    dismiss();
+  };
 }

@@ -3,43 +3,59 @@
  * signal, but Node can only create one together with a new session. That would cut the job off from the terminal, and
  * from a supervisor that kills our group. So the job's processes are looked up in the table of processes.
  *
- * A process that starts a session of its own is a daemon: it leaves the job, together with its descendants. Only the
- * program itself is part of the job in any session.
+ * Every descendant is a step of the job, also in a session of its own: nothing tells a daemon from a step under `su -c`.
  */
 
-import { listProcesses } from "./process-table.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { tell } from "./output.js";
+import { listProcesses, type ProcessEntry } from "./process-table.js";
 
 /** A process of another user cannot be killed, and may start new ones for ever. */
 const MAX_KILL_ROUNDS = 100;
+/** The ms between two checks whether a job has ended. */
+const POLL_MS = 100;
+/** The number of checks after which the wait is reported. */
+const QUIET_POLLS = 10;
 
 export class Job {
   /** The identities of the processes that were found so far. They stay part of the job when their parent ends. */
-  readonly #known = new Set<string>();
+  #known: ReadonlySet<string>;
   readonly #terminated = new Set<number>();
 
   /**
    * @param root returns the program's pid while it runs
-   * @param mark a `NAME=value` that only this job has in its environment. It identifies the orphans in our session,
-   *   such as the step of a shell that Ctrl-C has ended
+   * @param mark a `NAME=value` that only this job has in its environment. It identifies orphans, such as the step of
+   *   a shell that Ctrl-C has ended
+   * @param known the result of {@link follow} in another process
    */
   constructor(
     private readonly root: () => number | undefined,
-    private readonly mark: string,
+    readonly mark: string,
+    known: readonly string[] = [],
     private readonly list = listProcesses,
-  ) {}
+  ) {
+    this.#known = new Set(known);
+  }
 
   /** Returns the pids of the job's running processes, and remembers those processes. */
   scan(): Set<number> {
+    return this.#find((entry) => entry.environment().includes(this.mark));
+  }
+
+  /** A cheaper {@link scan}, which looks for no unknown orphans. Returns the identities of the processes. */
+  follow(): string[] {
+    this.#find(() => false);
+    return [...this.#known];
+  }
+
+  #find(isMarked: (entry: ProcessEntry) => boolean): Set<number> {
     const all = this.list();
-    const session = all.find(({ pid }) => pid === process.pid)?.session;
-    const steps = all.filter(({ leadsSession }) => !leadsSession);
-    const found = steps.filter(
-      (each) => this.#known.has(each.identity) || (each.session === session && each.environment().includes(this.mark)),
-    );
+    const found = all.filter((each) => this.#known.has(each.identity) || isMarked(each));
     const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
     // The loop also visits the pids that it adds.
-    for (const ancestor of pids) for (const { parent, pid } of steps) if (parent === ancestor) pids.add(pid);
-    for (const { identity, pid } of all) if (pids.has(pid)) this.#known.add(identity);
+    for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
+    // A failed listing must not make the job forget its processes.
+    if (all.length > 0) this.#known = new Set(all.filter(({ pid }) => pids.has(pid)).map(({ identity }) => identity));
     return pids;
   }
 
@@ -66,5 +82,20 @@ export class Job {
       }
     }
     return pids.length > 0;
+  }
+}
+
+/** Waits until a job has ended. Its processes get SIGTERM and SIGKILL after the given ms. */
+export async function endJob(job: Job, terminateAfter: number, killAfter: number): Promise<void> {
+  const begun = performance.now();
+  let isTerminated = false;
+  for (let round = 0, pids = job.scan(); pids.size > 0; round++, pids = job.scan()) {
+    const waited = performance.now() - begun;
+    if (round === QUIET_POLLS) tell(`waiting for the command's remaining processes: ${[...pids].join(", ")}`);
+    if (waited >= killAfter) job.kill();
+    // Only once, because a cleanup may start further processes.
+    else if (waited >= terminateAfter && !isTerminated) job.terminate();
+    isTerminated = waited >= terminateAfter;
+    await sleep(POLL_MS);
   }
 }

@@ -8,10 +8,6 @@ export interface ProcessEntry {
   readonly parent: number;
   /** The pid with the start time, because pids are reused. */
   readonly identity: string;
-  /** Its session on Linux. The `ps` of macOS shows none, so there it is the process group. */
-  readonly session: string;
-  /** Whether it has started a session of its own, as a daemon does. */
-  readonly leadsSession: boolean;
   /** Returns a text that contains its variables, unless it belongs to another user. */
   environment(): string;
 }
@@ -22,12 +18,11 @@ export function listProcesses(platform = process.platform): ProcessEntry[] {
   if (platform === "linux" && existsSync(`/proc/self/task/${process.pid}`))
     return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name) : []));
   if (platform === "linux" || platform === "win32") return [];
-  const args = ["axeww", "-o", "pid=,ppid=,pgid=,stat=,lstart=,command="];
+  const args = ["axeww", "-o", "pid=,ppid=,stat=,lstart=,command="];
   const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });
-  const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +(\d+) +([^Z ]\S*) +(.{24})(.*)/gm);
-  return [...rows].map(([, pid, parent, session = "", state = "", start, rest = ""]) => {
-    const ids = { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session };
-    return { ...ids, leadsSession: state.includes("s"), environment: () => rest };
+  const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.{24})(.*)/gm);
+  return [...rows].map(([, pid, parent, start, rest = ""]) => {
+    return { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => rest };
   });
 }
 
@@ -43,12 +38,10 @@ function fromProc(pid: string): ProcessEntry[] {
   const {
     0: state,
     1: parent,
-    3: session,
     19: start,
   } = read("stat")
     .replace(/^.*\) /s, "")
     .split(" ");
-  if (session === undefined || state === "Z") return [];
-  const ids = { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, session };
-  return [{ ...ids, leadsSession: session === pid, environment: () => read("environ") }];
+  if (start === undefined || state === "Z") return [];
+  return [{ pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => read("environ") }];
 }

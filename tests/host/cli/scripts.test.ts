@@ -103,26 +103,27 @@ describe.skipIf(isWindows)("the job of a lock", () => {
 
   describe.runIf(process.platform === "linux")("with sessions", () => {
     test.each([
-      ["a daemon", "SIGTERM", step()],
-      ["a daemon", "the loss of the lock", step()],
-      ["a daemon's worker", "SIGTERM", `sh -c 'sleep 600 & echo worker $!; wait'`],
-    ])("%s is left alone after %s", async (_, cause, daemon) => {
-      const { ended, lock, pid, revoke } = await hold(`setsid ${daemon} & wait`, 3);
+      ["a step", "SIGTERM", `setsid ${step()} & wait`],
+      ["a step", "the loss of the lock", `setsid ${step()} & wait`],
+      ["a step's worker", "SIGTERM", `setsid sh -c 'sleep 600 & echo worker $!; wait' & wait`],
+      ["an orphan", "the loss of the lock", `(setsid ${step()} &); sleep 600`],
+    ])("%s in a session of its own ends after %s", async (_, cause, script) => {
+      const { ended, lock, pid, revoke } = await hold(script, 3);
       await (cause === "SIGTERM" ? lock.kill() : revoke());
       await ended;
-      expect(isRunning(pid)).toBe(true);
+      expect(isRunning(pid)).toBe(false);
     });
 
-    test("a step that becomes a daemon after an earlier signal is left alone", async () => {
-      const late = `sh -c 'echo step $$; read line <&3; exec setsid sh -c "echo detached; exec sleep 600"'`;
-      const { ended, lock, pid } = await hold(`exec 3<&0; trap 'echo reloaded' USR2; ${late} & wait; wait`, 3);
-      lock.kill("SIGUSR2");
-      await once(lock.stdout, "data");
-      lock.stdin.write("\n");
-      await once(lock.stdout, "data");
-      lock.kill();
-      await ended;
-      expect(isRunning(pid)).toBe(true);
+    longTest.each([
+      ["a step", "lock", `${step()}; echo done`],
+      ["a step that ignores SIGTERM", "lock", `${step('trap "" TERM;')}; echo done`],
+      ["an orphan in a session of its own", "lock's process group", `(setsid ${step()} &); sleep 600`],
+      ["a step as under su -", "lock's process group", `setsid env -i ${step("sleep 2;")} & wait`],
+    ])("%s ends before the release if %s is killed", async (_, target, script) => {
+      const { leases, lock, pid } = await hold(script, 6);
+      process.kill(target === "lock" ? Number(lock.pid) : -Number(lock.pid), "SIGKILL");
+      await eventually("the release", async () => (await leases()).length === 0 || undefined);
+      expect(isRunning(pid)).toBe(false);
     });
 
     test("a script that has a session of its own is ended with its step", async () => {
@@ -194,7 +195,7 @@ describe.skipIf(isWindows)("the job of a lock", () => {
     const child = spawn(process.execPath, ["-e", "setTimeout(() => {}, 60000)"], { detached, env: { MARK: "job/1" } });
     onTestFinished(() => void child.kill());
     const found = listProcesses("darwin").find(({ pid }) => pid === child.pid);
-    expect(found).toMatchObject({ parent: process.pid, leadsSession: detached });
+    expect(found).toMatchObject({ parent: process.pid });
     expect(found?.environment()).toContain("MARK=job/1");
   });
 });

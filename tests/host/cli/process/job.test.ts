@@ -5,7 +5,7 @@ import { Job } from "../../../../host/cli/process/job.js";
 
 test("a step that was started just before SIGKILL is killed too", () => {
   const entry = (pid: number) => {
-    return { pid, parent: 1, identity: `${pid}`, session: "own", leadsSession: false, environment: () => "LOCK=a" };
+    return { pid, parent: 1, identity: `${pid}`, environment: () => "LOCK=a" };
   };
   const self = { ...entry(process.pid), environment: () => "" };
   const running = new Set([2 ** 30]);
@@ -18,6 +18,7 @@ test("a step that was started just before SIGKILL is killed too", () => {
   new Job(
     () => undefined,
     "LOCK=a",
+    [],
     () => [self, ...[...running].map(entry)],
   ).kill();
   expect([...running]).toEqual([]);
