@@ -43,5 +43,7 @@ function fromProc(pid: string): ProcessEntry[] {
     .replace(/^.*\) /s, "")
     .split(" ");
   if (start === undefined || state === "Z") return [];
-  return [{ pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => read("environ") }];
+  return [
+    { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => read("environ") },
+  ];
 }
