@@ -52,7 +52,7 @@ export function withinAttempt(
 ): Promise<RequestHeaders | undefined> {
   return new Promise((resolve) => {
     const cancel = runtime.after(attemptTimeout, () => resolve(undefined));
-    headers.then(resolve, () => resolve(undefined)).then(cancel);
+    void headers.then(resolve, () => resolve(undefined)).then(cancel);
   });
 }
 
