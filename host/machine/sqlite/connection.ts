@@ -5,31 +5,51 @@
 
 import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
-import { closeNow, exposeScriptErrors } from "./bun.js";
+import { closeNow, exposeScriptErrors, hasOwnQuery, withPinnedJulianDays } from "./bun.js";
 import { refuseClosedCall } from "./closed-calls.js";
-import { type Executable, INDEX_TABLE, type Queryable, type SqliteDatabase, type Statement } from "./driver.js";
+import {
+  type Executable,
+  INDEX_TABLE,
+  type Queryable,
+  type SqliteDatabase,
+  type Statement,
+  valuesOf,
+} from "./driver.js";
 import { otherWriterError } from "./failures.js";
 import { Overrides } from "./functions/overrides.js";
 import { PinnedSql } from "./functions/pinned-sql.js";
-import { lateStatements, strayWriteNotice } from "./late-statements.js";
+import { lateStatements } from "./late-statements.js";
 import { BEGIN, COMMIT, KEYWORD, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { observeOpening } from "./opening.js";
 import { QueryScope } from "./query-scope.js";
 import type { Scope, Sql } from "./scope.js";
 import { outline, splitScript } from "./sql-text.js";
 import { canCacheStatements, isCacheable, MAX_STATEMENTS, StatementCache } from "./statement-cache.js";
-import { MENTIONS_STATISTICS, statisticsNotice } from "./statistics.js";
+import { statisticsNotice, withoutOptimize } from "./statistics.js";
+import { findWrite, refuseStrayWrite } from "./stray-writes.js";
 
 /** The key that marks a statement whose methods are already wrapped: a `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
-const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE|pragma_optimize)\b/i;
+const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE)\b/i;
 /**
  * The methods of a connection that cannot change how later statements are compiled. Any other may. Even `createSession`
  * does: without a session, `DELETE FROM t` is compiled to visit no rows.
  */
-const NEUTRAL_METHODS = new Set(["constructor", "prepare", "exec", "pragma", "transaction", "location", "close"]);
+const NEUTRAL_METHODS = new Set([
+  "constructor",
+  "prepare",
+  "exec",
+  "pragma",
+  "transaction",
+  "createTagStore",
+  "location",
+  "close",
+]);
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
 const READ_INDEX = `SELECT entry FROM ${INDEX_TABLE}`;
+
+/** The result of `createTagStore` of `node:sqlite`. Its methods are tags for template literals. */
+type TagStore = Record<"all" | "get" | "iterate" | "run", (texts: readonly string[], ...values: unknown[]) => unknown>;
 
 export class Connection<Database extends SqliteDatabase> {
   /** The driver's own methods, for the store's statements. */
@@ -65,9 +85,9 @@ export class Connection<Database extends SqliteDatabase> {
   /** Whether a SQL function can run statements of its own. better-sqlite3 refuses those. */
   readonly #allowsNesting: boolean;
   #cache: StatementCache | undefined;
-  #notice: ((notice: StoreNotice) => void) | undefined;
-  /** The first notice of each kind that this connection has given. */
-  readonly #notices = new Map<StoreNotice["kind"], StoreNotice>();
+  #refusesStrays = false;
+  /** The notice about the function that has opened the file, until there is a listener. */
+  #openingNotice: StoreNotice | undefined;
 
   constructor(readonly db: Database) {
     const splitsScripts = exposeScriptErrors(db);
@@ -76,24 +96,35 @@ export class Connection<Database extends SqliteDatabase> {
     this.raw = { exec, prepare };
     this.#canCache = canCacheStatements(db);
     this.#allowsNesting = !(this.#canCache && "unsafeMode" in db);
-    db.exec = (text, ...rest) => this.#exec(text, (sql) => exec(sql, ...rest));
-    db.prepare = (text, ...rest) => {
+    db.exec = (text, ...rest) => this.#exec(this.#adapt(text), (sql) => exec(sql, ...rest));
+    db.prepare = (given, ...rest) => {
+      const text = this.#adapt(given);
       // Also in a query: a command may take the statement from a cache.
       const sql = this.#admit(text);
-      const isStray = this.scope === undefined && this.#notice !== undefined;
-      const cache = isStray || sql.isStructural || rest.length > 0 ? undefined : this.#cache;
-      const statement = this.#runInScope(sql, () => cache?.prepare(sql.text) ?? prepare(sql.text, ...rest));
-      if (WRAPPED in statement) return statement;
-      this.#track(statement, sql);
-      return sql.text === text ? statement : this.#trackSavepoint(statement, sql.text);
+      const cache = this.#isStray || sql.isStructural || rest.length > 0 ? undefined : this.#cache;
+      return this.#compile(text, sql, () => cache?.prepare(sql.text) ?? prepare(sql.text, ...rest));
     };
-    // These use neither `exec` nor `prepare`: the first is of better-sqlite3, the second of Bun.
-    this.#wrapSql("pragma", (text, call) => this.#guard(this.#describe(`PRAGMA ${text}`), () => call(text)));
-    this.#wrapSql("run", (text, call) => {
+    // The methods below use neither `exec` nor `prepare`. This one is of better-sqlite3.
+    this.#wrapSql("pragma", (text, call) => {
+      const pragma = withoutOptimize(`PRAGMA ${text}`);
+      return this.#guard(this.#describe(pragma), () => call(pragma.slice("PRAGMA ".length)));
+    });
+    // These are of Bun.
+    this.#wrapSql("run", (text, call, parameters) => {
       // An older Bun hides the error of a script's BEGIN, so programs that rely on it need a savepoint in its place.
       if (!this.#isWriting || (splitsScripts && text.includes(";"))) return this.#exec(text, call);
+      if (parameters.length > 0) this.pinned?.check(text, parameters);
       return this.#guardScript(this.#describe(text), text, call);
     });
+    if (hasOwnQuery(db))
+      this.#wrapSql("query", (text, call) => {
+        const sql = this.#admitIfExact(text);
+        return this.#compile(text, sql, () => call(sql.text) as Statement);
+      });
+    // These are of `node:sqlite`.
+    this.#wrap("createTagStore", (args, call) => this.#trackTags(call(...args) as TagStore));
+    for (const method of ["applyChangeset", "deserialize"])
+      this.#wrap(method, (args, call) => (this.#isStray ? refuseStrayWrite(`${method}()`) : call(...args)));
   }
 
   get isClosed(): boolean {
@@ -122,10 +153,11 @@ export class Connection<Database extends SqliteDatabase> {
     const [db, calls] = observeOpening(prototype, connect);
     const sibling = new Connection(db);
     for (const { method, result, text } of calls) {
-      if (method === "prepare") sibling.#track(result as Statement, sibling.#describe(text));
+      const isCompiled = method === "prepare" || method === "query";
       if (method === "setAuthorizer") sibling.#canCache = false;
-      // A statement that is only prepared may be meant for a command.
-      else sibling.#report(statisticsNotice(text, method === "prepare"));
+      else if (method === "createTagStore") sibling.#trackTags(result as TagStore);
+      else sibling.#openingNotice ??= statisticsNotice(text, isCompiled);
+      if (isCompiled) sibling.#track(result as Statement, sibling.#describe(text));
     }
     sibling.isTrackedFromStart = true;
     return sibling;
@@ -137,8 +169,8 @@ export class Connection<Database extends SqliteDatabase> {
    */
   serve(path: string, notice: ((notice: StoreNotice) => void) | undefined): void {
     this.directory = resolve(dirname(path)) + sep;
-    this.#notice = notice;
-    for (const earlier of this.#notices.values()) notice?.(earlier);
+    this.#refusesStrays = notice !== undefined;
+    if (this.#openingNotice !== undefined) notice?.(this.#openingNotice);
     if (!this.#canCache || !this.isTrackedFromStart) return;
     this.#cache = new StatementCache((text) => this.#runInScope(this.#describe(text), () => this.raw.prepare(text)));
     this.#watchSettings();
@@ -146,10 +178,7 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Lets the SQL of handlers follow a pin. See {@link Overrides} for the parameters. */
   allowPins(pinsDates: boolean, plain: Queryable | undefined): void {
-    const overrides = new Overrides(this.db, pinsDates, plain);
-    this.pinned = new PinnedSql(this.db, this.raw, overrides, (message) =>
-      this.#report({ kind: "unpinned-sql", message }),
-    );
+    this.pinned = new PinnedSql(this.db, this.raw, new Overrides(this.db, pinsDates, plain));
   }
 
   /** Stops caching statements until the transaction or the query has ended. */
@@ -206,14 +235,14 @@ export class Connection<Database extends SqliteDatabase> {
   begin(): void {
     this.pinned?.settle();
     this.run("BEGIN IMMEDIATE");
-    const stored = Number(Object(this.#statementOf(READ_INDEX).get()).entry ?? 0);
+    const stored = Number(valuesOf(this.#statementOf(READ_INDEX).get())[0] ?? 0);
     if (stored <= Math.max(0, this.ownIndex)) return;
     this.run("ROLLBACK");
     throw otherWriterError(this.directory, stored);
   }
 
   readSchemaVersion(): number {
-    return Number(Object(this.#statementOf("PRAGMA schema_version").get()).schema_version);
+    return Number(valuesOf(this.#statementOf("PRAGMA schema_version").get())[0]);
   }
 
   /** Ends the iterators and the transaction that are still open. */
@@ -248,6 +277,11 @@ export class Connection<Database extends SqliteDatabase> {
     return this.scope !== undefined && !(this.scope instanceof QueryScope);
   }
 
+  /** Whether the application is using a connection that it has kept, outside of any handler. */
+  get #isStray(): boolean {
+    return this.scope === undefined && this.#refusesStrays;
+  }
+
   /** Watches the methods that change settings: a cached statement must not outlive those it was compiled with. */
   #watchSettings(): void {
     for (const method of Object.getOwnPropertyNames(Object.getPrototypeOf(this.db))) {
@@ -277,9 +311,11 @@ export class Connection<Database extends SqliteDatabase> {
       Reflect.set(this.db, method, (...args: unknown[]) => wrapper(args, original.bind(this.db)));
   }
 
-  #wrapSql(method: string, wrapper: (text: string, call: (text: string) => unknown) => unknown): void {
+  #wrapSql(method: string, wrapper: (text: string, call: (text: string) => unknown, rest: unknown[]) => unknown): void {
     this.#wrap(method, ([first, ...rest], call) =>
-      typeof first === "string" ? wrapper(first, (text) => call(text, ...rest)) : call(first, ...rest),
+      typeof first === "string"
+        ? wrapper(this.#adapt(first), (text) => call(text, ...rest), rest)
+        : call(first, ...rest),
     );
   }
 
@@ -287,10 +323,15 @@ export class Connection<Database extends SqliteDatabase> {
     return refuseClosedCall(this.scope === undefined ? this.directory : "");
   }
 
-  #report(notice: StoreNotice | undefined): void {
-    if (notice === undefined || this.#notices.has(notice.kind)) return;
-    this.#notices.set(notice.kind, notice);
-    this.#notice?.(notice);
+  /** Replaces SQL whose effect would differ between members with SQL that means the same. */
+  #adapt(text: string): string {
+    return withPinnedJulianDays(this.raw, withoutOptimize(text));
+  }
+
+  /** Like {@link #admit}, for the methods whose SQL reaches the driver unchanged in earlier entries. */
+  #admitIfExact(text: string): Sql {
+    const isEarlier = this.#isWriting && this.pinned?.overrides.pin?.isExact !== true;
+    return isEarlier ? this.#describe(text) : this.#admit(text);
   }
 
   #admit(text: string): Sql {
@@ -332,27 +373,31 @@ export class Connection<Database extends SqliteDatabase> {
   }
 
   /** Runs a call of the application that executes one statement. */
-  #guard<Result>(sql: Sql, call: () => Result): Result {
+  #guard<Result>(sql: Sql, call: () => Result, parameters?: readonly unknown[]): Result {
     const { pinned } = this;
-    return this.#execute(sql, sql.isStructural && pinned ? () => pinned.runStatement(sql.text, call) : call);
+    this.#begin(sql, parameters);
+    return this.#runInScope(sql, sql.isStructural && pinned ? () => pinned.runStatement(sql.text, call) : call);
   }
 
   /** Like {@link #guard}, for a script in a handler. */
   #guardScript(sql: Sql, script: string, exec: (text: string) => unknown): unknown {
     const { pinned } = this;
-    return this.#execute(sql, () => (sql.isStructural && pinned ? pinned.runScript(script, exec) : exec(script)));
+    this.#note(sql);
+    return this.#runInScope(sql, () => (pinned ? pinned.runScript(sql, script, exec) : exec(script)));
   }
 
-  /** Runs a call of the application that executes SQL. */
-  #execute<Result>(sql: Sql, call: () => Result): Result {
+  /** Throws if the application must not execute a statement now. */
+  #begin(sql: Sql, parameters: readonly unknown[] | undefined): void {
+    this.#note(sql);
+    const write = this.#isStray ? findWrite(sql.text) : undefined;
+    if (write !== undefined) refuseStrayWrite(write);
+    this.pinned?.check(sql.text, parameters);
+  }
+
+  #note(sql: Sql): void {
     if (this.#isClosed) this.#refuse();
     this.pinned?.note(sql);
-    if (this.scope === undefined && this.#notice !== undefined) this.#report(strayWriteNotice(sql.text));
-    if (sql.isStructural && MENTIONS_STATISTICS.test(sql.text)) {
-      this.#hasAnalyzed = true;
-      this.#report(statisticsNotice(sql.text, this.scope !== undefined));
-    }
-    return this.#runInScope(sql, call);
+    this.#hasAnalyzed ||= sql.isStructural && /\bANALYZE\b/i.test(sql.text);
   }
 
   /** Runs a call of the application that compiles or executes SQL. */
@@ -369,21 +414,58 @@ export class Connection<Database extends SqliteDatabase> {
     return this.scope === undefined ? call() : this.scope.run(sql, call, !sql.isOrdinary || this.#allowsNesting);
   }
 
-  #track(statement: Statement & { [WRAPPED]?: true }, sql: Sql): void {
-    statement[WRAPPED] = true;
-    const { all, get, iterate, run, values } = statement;
-    statement.get = (...parameters) => this.#guard(sql, () => get.apply(statement, parameters));
-    if (all) statement.all = (...parameters) => this.#guard(sql, () => all.apply(statement, parameters));
-    if (run) statement.run = (...parameters) => this.#guard(sql, () => run.apply(statement, parameters));
-    if (values) statement.values = (...parameters) => this.#guard(sql, () => values.apply(statement, parameters));
-    if (iterate)
-      statement.iterate = (...parameters) =>
-        this.#isClosed ? this.#refuse() : this.#trackIterator(iterate.apply(statement, parameters), sql);
+  /** Runs a call of the application that compiles `text`, which the driver gets as `sql`. */
+  #compile(text: string, sql: Sql, call: () => Statement): Statement {
+    const { pinned } = this;
+    const statement = this.#runInScope(sql, sql.isStructural && pinned ? () => pinned.compile(sql.text, call) : call);
+    if (WRAPPED in statement) return statement;
+    this.#track(statement, sql);
+    return sql.text === text ? statement : this.#trackSavepoint(statement, sql.text);
   }
 
-  #trackIterator(iterator: IterableIterator<unknown>, sql: Sql): IterableIterator<unknown> {
+  #track(statement: Statement & { [WRAPPED]?: true }, sql: Sql): void {
+    if (WRAPPED in statement) return;
+    statement[WRAPPED] = true;
+    const { all, get, iterate, raw, run, values } = statement;
+    // Bun leaves an EXPLAIN running, except after `get`. Then no savepoint can end, and no function be overridden.
+    const needsReset = values !== undefined && /^\s*EXPLAIN\b/i.test(sql.text);
+    const guarded =
+      (method: (...parameters: unknown[]) => unknown) =>
+      (...parameters: unknown[]) => {
+        const result = this.#guard(sql, () => method.apply(statement, parameters), parameters);
+        if (needsReset) get.call(statement);
+        return result;
+      };
+    statement.get = guarded(get);
+    if (all) statement.all = guarded(all);
+    if (run) statement.run = guarded(run);
+    if (values) statement.values = guarded(values);
+    if (values && raw) statement.raw = guarded(raw);
+    if (iterate)
+      statement.iterate = (...parameters) => this.#iterate(sql, () => iterate.apply(statement, parameters), parameters);
+    if (values && iterate) statement[Symbol.iterator] = () => statement.iterate?.();
+  }
+
+  #trackTags(store: TagStore): TagStore {
+    for (const method of ["all", "get", "iterate", "run"] as const) {
+      const tag = store[method].bind(store);
+      store[method] = (texts, ...values) => {
+        const call = () => tag(texts, ...values);
+        if (!Array.isArray(texts)) return call();
+        const text = texts.join("?");
+        const sql = this.#admitIfExact(this.#adapt(text));
+        // The store can only run the text that it is given.
+        if (sql.text !== text) return (this.db.prepare(text) as Statement)[method]?.(...values);
+        return method === "iterate" ? this.#iterate(sql, call, values) : this.#guard(sql, call, values);
+      };
+    }
+    return store;
+  }
+
+  #iterate(sql: Sql, call: () => unknown, parameters: readonly unknown[]): IterableIterator<unknown> {
+    this.#begin(sql, parameters);
+    const iterator = this.#runInScope(sql, call) as IterableIterator<unknown>;
     const next = iterator.next.bind(iterator);
-    this.pinned?.note(sql);
     if (this.#isWriting) Reflect.set(iterator, "next", () => this.#guard(sql, next));
     this.#iterators.push(iterator);
     return iterator;
@@ -391,10 +473,11 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Wraps a BEGIN, COMMIT or ROLLBACK that was rewritten to use a savepoint. A ROLLBACK must also release it. */
   #trackSavepoint(statement: Statement, text: string): Statement {
-    for (const name of ["run", "get", "all"] as const) {
+    for (const name of ["run", "get", "all", "values"] as const) {
       const call = statement[name];
+      if (call === undefined) continue;
       statement[name] = () => {
-        const result = call?.();
+        const result = call();
         if (text.startsWith(ROLLBACK)) this.raw.exec(COMMIT);
         return result;
       };

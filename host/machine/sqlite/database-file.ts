@@ -9,7 +9,7 @@ import { isMalformed } from "../store-errors.js";
 import { Connection } from "./connection.js";
 import { hasTable, INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
 import { captureImage, readImage } from "./image.js";
-import { checkIntegrity } from "./integrity.js";
+import { checkIndexes, checkStructure } from "./integrity.js";
 import { claimTemporaryDirectory, releaseTemporaryDirectory } from "./temporary-files.js";
 import { Transactions } from "./transactions.js";
 import { vacuumIfDue } from "./vacuum.js";
@@ -66,7 +66,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
         writer = new Connection(connect(path));
       }
       // Indexes would delay the start, so they wait for the first comparison or snapshot.
-      if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db, false);
+      if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkStructure(writer.db);
       if (!existsSync(path))
         throw new Error("the function of sqliteStore has opened another database: write (file) => new Database(file)");
       // Before the second connection opens: each connection that finds an encrypted file empty picks its own salt.
@@ -121,40 +121,53 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     const { handle, reader, writer } = this;
     if (handle === undefined) throw new Error("a database in memory has no snapshots");
     writer.setReadOnly(false);
-    this.#pin();
+    const unpin = this.#pin();
     try {
       const image = captureImage(writer.raw);
       if (reader !== undefined) resume();
-      await this.#check();
+      await checkStructure(this.#checked);
       yield* readImage(handle, `${this.path}-wal`, image);
     } finally {
-      this.#unpin();
+      unpin();
     }
+    if (this.#areIndexesDue) await this.#checkIndexes();
   }
 
   /** A view of the database as of now, through the second connection; undefined if that is missing or in use. */
   view(): StoreView<Database> | undefined {
     if (this.reader === undefined || this.#pins > 0) return undefined;
     this.writer.closeIterators();
-    this.#pin();
+    const unpin = this.#pin();
     return {
       store: this.reader.db,
       isBypassed: () => this.writer.hasIterators,
-      verify: async () => (performance.now() < this.#indexesDueAt ? undefined : this.#check()),
+      verify: async () => {
+        if (!this.#areIndexesDue) return;
+        await checkStructure(this.#checked);
+        unpin();
+        await this.#checkIndexes();
+      },
       close: () => {
         // Its iterators have then ended early, without an error.
         if (this.#isClosed) throw new Error("the database was closed while it was read");
-        this.#unpin();
+        unpin();
       },
     };
   }
 
-  /** Checks the database's structure, and its indexes if they are due. Call it while the database is pinned. */
-  async #check(): Promise<void> {
+  get #checked(): Database {
+    return (this.reader ?? this.writer).db;
+  }
+
+  get #areIndexesDue(): boolean {
+    return performance.now() >= this.#indexesDueAt;
+  }
+
+  /** Call this without a pin. The check takes long, and the write-ahead log would grow all that time. */
+  async #checkIndexes(): Promise<void> {
     const begun = performance.now();
-    const withIndexes = begun >= this.#indexesDueAt;
-    await checkIntegrity((this.reader ?? this.writer).db, withIndexes);
-    if (withIndexes) this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
+    await checkIndexes(this.#checked);
+    this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
   }
 
   /**
@@ -164,10 +177,9 @@ export class DatabaseFile<Database extends SqliteDatabase> {
    */
   async mendIndexes(atAnySize: boolean): Promise<void> {
     if (!atAnySize && (await stat(this.path)).size > MAX_CHECKED_AT_OPEN) return;
-    const damage = await this.#check().then(
-      () => undefined,
-      (error: unknown) => error,
-    );
+    const damage = await checkStructure(this.#checked)
+      .then(() => this.#checkIndexes())
+      .catch((error: unknown) => error);
     if (!isMalformed(damage)) return;
     try {
       this.writer.raw.exec("REINDEX");
@@ -187,19 +199,23 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     await this.handle?.close();
   }
 
-  /** Holds a read transaction, which keeps later changes out of the file, whichever program checkpoints. */
-  #pin(): void {
+  /**
+   * Holds a read transaction, which keeps later changes out of the file, whichever program checkpoints.
+   * @returns the function that releases it. A second call does nothing
+   */
+  #pin(): () => void {
     if (this.#pins === 0) {
       this.reader?.reset();
       // Cached pages would hide damage of the file.
-      (this.reader ?? this.writer).db.exec("PRAGMA shrink_memory");
+      this.#checked.exec("PRAGMA shrink_memory");
       this.reader?.db.exec(`BEGIN; SELECT * FROM ${INDEX_TABLE}`);
     }
     this.#pins++;
-  }
-
-  #unpin(): void {
-    if (--this.#pins === 0 && !this.#isClosed) this.reader?.reset();
+    let isHeld = true;
+    return () => {
+      if (isHeld && --this.#pins === 0 && !this.#isClosed) this.reader?.reset();
+      isHeld = false;
+    };
   }
 }
 

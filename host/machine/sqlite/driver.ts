@@ -23,13 +23,21 @@ export interface Statement<Row = unknown> {
   run?(...parameters: unknown[]): unknown;
   all?(...parameters: unknown[]): unknown;
   values?(...parameters: unknown[]): unknown;
+  /** Runs a statement of Bun. For better-sqlite3, which has no `values`, it is a mode. */
+  raw?(...parameters: unknown[]): unknown;
+  [Symbol.iterator]?(): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
   setReadBigInts?(isOn: boolean): void;
 }
 
+/** The columns of a row, which an option of the connection may have made an array. Empty without a row. */
+export function valuesOf(row: unknown): unknown[] {
+  return Object.values(row ?? {});
+}
+
 /** The first column of the first row; undefined without a row. */
 export function selectValue(db: Queryable, sql: string): unknown {
-  return Object.values(db.prepare(sql).get() ?? {})[0];
+  return valuesOf(db.prepare(sql).get())[0];
 }
 
 /** Some columns of all rows of a table or a subquery. They pass through JSON, so that `get` suffices and integers are numbers. */

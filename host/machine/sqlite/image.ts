@@ -7,7 +7,7 @@
 
 import { readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { type Queryable, selectNumber } from "./driver.js";
+import { type Queryable, selectNumber, valuesOf } from "./driver.js";
 
 /** The size of the pieces in which the database is read: a multiple of every page size. */
 const PIECE_BYTES = 1 << 20;
@@ -23,10 +23,10 @@ export interface Image {
 
 /** Notes the extent of the database as of now. It stays valid during a read transaction begun before this call. */
 export function captureImage(db: Queryable): Image {
-  const row = db.prepare("PRAGMA wal_checkpoint(PASSIVE)").get() as Record<"busy" | "log" | "checkpointed", unknown>;
-  if (Number(row.busy) !== 0) throw new Error("another program is checkpointing the database");
+  const [busy, logged = 0, moved] = valuesOf(db.prepare("PRAGMA wal_checkpoint(PASSIVE)").get()).map(Number);
+  if (busy !== 0) throw new Error("another program is checkpointing the database");
   const pageBytes = selectNumber(db, "PRAGMA page_size");
-  const frames = row.log === row.checkpointed ? 0 : Number(row.log);
+  const frames = logged === moved ? 0 : logged;
   return { bytes: selectNumber(db, "PRAGMA page_count") * pageBytes, pageBytes, frames };
 }
 

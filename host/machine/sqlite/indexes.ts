@@ -1,7 +1,10 @@
-/** Compares the indexes of a database with their tables, as SQLite's `integrity_check` does, but in time slices. */
+/**
+ * Compares the indexes of a database with their tables, as SQLite's `integrity_check` does, but in ranges of rows. Each
+ * range is one statement, so no transaction stays open, and SQLite can empty its write-ahead log between two of them.
+ */
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
-import { type Queryable, type Statement, selectRows } from "./driver.js";
+import { type Queryable, selectNumber, selectRows, selectValue } from "./driver.js";
 import { parseIndex, quoteName, quoteText } from "./sql-text.js";
 
 /** All indexes, except the primary keys of tables WITHOUT ROWID, which are those tables themselves. */
@@ -9,7 +12,7 @@ const INDEXES = `(SELECT t.name AS owner, i.name, s.sql,
     (SELECT name FROM pragma_index_list(t.name, 'main') WHERE origin = 'pk' AND t.wr) AS primaryKey
   FROM pragma_table_list t, pragma_index_list(t.name, 'main') i
   JOIN main.sqlite_master s ON s.name = i.name AND s.type = 'index' WHERE t.schema = 'main')`;
-const ROWS_PER_STEP = 64;
+const ROWS_PER_RANGE = 512;
 /** The position of a column, as `index_xinfo` gives it for the rowid and for an expression. */
 const ROWID = -1;
 const EXPRESSION = -2;
@@ -23,44 +26,98 @@ interface Index {
   readonly primaryKey: string | null;
 }
 
+interface Key {
+  readonly cid: number;
+  readonly name: string;
+  readonly coll: string;
+  /** 0 for a column that the index has only to find the row. */
+  readonly key: number;
+}
+
 /**
- * Finds the tables with an index that seems to lack a row, or to have too many.
- * @param entries the number of entries in each index, by its name; undefined if that is unknown
+ * Finds the tables with an index that has too few or too many entries. Like SQLite, it counts no partial index.
+ * @param rows the number of rows in each table and index, by its name
  */
-export async function findDoubtfulTables(db: Queryable, entries?: ReadonlyMap<string, number>): Promise<string[]> {
+export function findMiscounted(db: Queryable, rows: ReadonlyMap<string, number>): string[] {
+  const isMiscounted = ({ name, owner, sql }: Index) =>
+    parseIndex(sql ?? "").condition === "1" && rows.get(name) !== rows.get(owner);
+  return [
+    ...new Set(
+      listIndexes(db)
+        .filter(isMiscounted)
+        .map(({ owner }) => owner),
+    ),
+  ];
+}
+
+/** Finds the tables with an index that seems to lack a row. Commands may run meanwhile. */
+export async function findUnindexed(db: Queryable): Promise<string[]> {
   const tables = new Set<string>();
-  for (const index of selectRows<Index>(db, ["owner", "name", "sql", "primaryKey"], INDEXES)) {
-    const rows = await countIndexedRows(db, index).catch(() => undefined);
-    if (rows === undefined || rows !== (entries?.get(index.name) ?? rows)) tables.add(index.owner);
+  for (const index of listIndexes(db)) {
+    if (await hasAllRows(db, index).catch(() => false)) continue;
+    // A command may have dropped or replaced the index.
+    if (listIndexes(db).some(({ name, sql }) => name === index.name && sql === index.sql)) tables.add(index.owner);
   }
   return [...tables];
 }
 
-/** Counts the rows that belong in an index; undefined if it lacks one of them. */
-async function countIndexedRows(db: Queryable, index: Index): Promise<number | undefined> {
-  const statement: Statement<{ found: unknown }> = db.prepare(lookUpRows(db, index));
-  let count = 0;
-  for (const { found } of statement.iterate?.() ?? []) {
-    if (!found) return undefined;
-    if (++count % ROWS_PER_STEP === 0 && !TIME_SLICER.hasTime()) await TIME_SLICER.next();
-  }
-  return count;
+function listIndexes(db: Queryable): Index[] {
+  return selectRows<Index>(db, ["owner", "name", "sql", "primaryKey"], INDEXES);
 }
 
-/** The query that computes each row's entry from the table, and looks it up in the index. */
-function lookUpRows(db: Queryable, { name, owner, primaryKey, sql }: Index): string {
-  const { condition, terms } = parseIndex(sql ?? "");
-  const info = `pragma_index_xinfo(${quoteText(name)}, 'main')`;
-  const keys = selectRows<{ cid: number; name: string; coll: string }>(db, ["cid", "name", "coll"], info).map(
-    ({ cid, coll, name }, at) => {
-      const value = cid === ROWID ? "_rowid_" : cid === EXPRESSION ? `(${terms[at]})` : quoteName(name);
-      const alias = `metalraft_key${at}`;
-      return { read: `${value} AS ${alias}`, match: `${value} COLLATE ${quoteName(coll)} IS ${alias}` };
-    },
-  );
-  const table = `main.${quoteName(owner)}`;
-  const scan = primaryKey === null ? "NOT INDEXED" : `INDEXED BY ${quoteName(primaryKey)}`;
-  const rows = `SELECT ${keys.map(({ read }) => read)} FROM ${table} ${scan} WHERE ${condition}`;
+async function hasAllRows(db: Queryable, index: Index): Promise<boolean> {
+  const columns = index.primaryKey === null ? undefined : keysOf(db, index.primaryKey).filter(({ key }) => key === 1);
+  const keys = columns?.map(({ coll, name }) => `${quoteName(name)} COLLATE ${quoteName(coll)}`) ?? ["_rowid_"];
+  const queryOf = countMissing(db, index);
+  for (const range of rangesOf(db, rowsOf(index), keys, "1")) {
+    if (selectNumber(db, queryOf(range)) > 0) return false;
+    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
+  }
+  return true;
+}
+
+/** Divides the rows that meet a condition into ranges of their primary key. Rows that tie are divided by the next column. */
+function* rangesOf(
+  db: Queryable,
+  rows: string,
+  [key, ...others]: readonly string[],
+  within: string,
+): Generator<string> {
+  if (key === undefined) return yield within;
+  // `quote` would end a text at a NUL.
+  const literal = `iif(typeof(${key}) = 'text', '(' || quote(CAST(${key} AS BLOB)) || ' || char())', quote(${key}))`;
+  for (let rest = within; ; ) {
+    const end = selectValue(
+      db,
+      `SELECT ${literal} FROM ${rows} WHERE ${rest} ORDER BY ${key} LIMIT 1 OFFSET ${ROWS_PER_RANGE}`,
+    );
+    if (end === undefined) return yield rest;
+    yield `${rest} AND ${key} < ${end}`;
+    yield* rangesOf(db, rows, others, `${within} AND ${key} = ${end}`);
+    // SQLite trusts a seek, which may go backwards in a damaged table. It tests the term with the plus for each row.
+    rest = `${within} AND ${key} > ${end} AND +${key} > ${end}`;
+  }
+}
+
+function keysOf(db: Queryable, index: string): Key[] {
+  return selectRows<Key>(db, ["cid", "name", "coll", "key"], `pragma_index_xinfo(${quoteText(index)}, 'main')`);
+}
+
+/** The table of an index, as it is read without that index. */
+function rowsOf({ owner, primaryKey }: Index): string {
+  return `main.${quoteName(owner)} ${primaryKey === null ? "NOT INDEXED" : `INDEXED BY ${quoteName(primaryKey)}`}`;
+}
+
+/** Makes the query that computes each row's entry from the table, and counts those that the index lacks. */
+function countMissing(db: Queryable, index: Index): (range: string) => string {
+  const { condition, terms } = parseIndex(index.sql ?? "");
+  const keys = keysOf(db, index.name).map(({ cid, coll, name }, at) => {
+    const value = cid === ROWID ? "_rowid_" : cid === EXPRESSION ? `(${terms[at]})` : quoteName(name);
+    const alias = `metalraft_key${at}`;
+    return { read: `${value} AS ${alias}`, match: `${value} COLLATE ${quoteName(coll)} IS ${alias}` };
+  });
+  const rows = `SELECT ${keys.map(({ read }) => read)} FROM ${rowsOf(index)} WHERE (${condition})`;
   const matches = [`(${condition})`, ...keys.map(({ match }) => match)].join(" AND ");
-  return `SELECT EXISTS (SELECT 1 FROM ${table} INDEXED BY ${quoteName(name)} WHERE ${matches}) AS found FROM (${rows})`;
+  const entry = `SELECT 1 FROM main.${quoteName(index.owner)} INDEXED BY ${quoteName(index.name)} WHERE ${matches}`;
+  return (range) => `SELECT count(*) FROM (${rows} AND ${range}) WHERE NOT EXISTS (${entry})`;
 }

@@ -2,8 +2,8 @@
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
 import { isStoreFailure, markStoreError } from "../store-errors.js";
-import { type SqliteDatabase, type Statement, selectNumber } from "./driver.js";
-import { findDoubtfulTables } from "./indexes.js";
+import { type SqliteDatabase, type Statement, selectNumber, valuesOf } from "./driver.js";
+import { findMiscounted, findUnindexed } from "./indexes.js";
 import { quoteText } from "./sql-text.js";
 
 const MAX_BLOCKING_BYTES = 2 << 20;
@@ -15,17 +15,34 @@ const POINTER_MAP_ENTRY_BYTES = 5;
  */
 const DAMAGE = /^\*\*\* in database|missing from index|entries in index|values differ from index/;
 
+/** The pages of all tables and indexes. The inner pages of a table with rowids hold no rows. */
+const PAGES = `SELECT name, pagetype,
+  iif(pagetype = 'internal' AND name IN (SELECT name FROM pragma_table_list WHERE schema = 'main' AND NOT wr), 0, ncell)
+  FROM dbstat`;
+
 /**
- * Checks a database for damage. Rejects with an error of the kind that SQLite throws for a malformed database.
- * @param withIndexes false leaves out the costly comparison of a large database's indexes with their tables
+ * Checks a database for damage. It must not change meanwhile. Rejects with an error of the kind that SQLite throws for a
+ * malformed database.
  */
-export async function checkIntegrity(db: SqliteDatabase, withIndexes = true): Promise<void> {
+export async function checkStructure(db: SqliteDatabase): Promise<void> {
+  if (isSmall(db)) return runCheck(db, "integrity_check(1)");
   const [pages, pageBytes] = [selectNumber(db, "PRAGMA page_count"), selectNumber(db, "PRAGMA page_size")];
-  if (pages * pageBytes <= MAX_BLOCKING_BYTES) return runCheck(db, "integrity_check(1)");
   const trees = await walkTrees(db).catch(() => undefined);
   if (trees?.pages !== pages - countOtherPages(db, pages, pageBytes)) runCheck(db, "quick_check(1)");
-  if (!withIndexes) return;
-  for (const table of await findDoubtfulTables(db, trees?.cells)) runCheck(db, `integrity_check(${quoteText(table)})`);
+  if (trees !== undefined) checkTables(db, findMiscounted(db, trees.rows));
+}
+
+/** Follows {@link checkStructure}, and looks up each row in each index. The database may change meanwhile. */
+export async function checkIndexes(db: SqliteDatabase): Promise<void> {
+  if (!isSmall(db)) checkTables(db, await findUnindexed(db));
+}
+
+function isSmall(db: SqliteDatabase): boolean {
+  return selectNumber(db, "PRAGMA page_count") * selectNumber(db, "PRAGMA page_size") <= MAX_BLOCKING_BYTES;
+}
+
+function checkTables(db: SqliteDatabase, tables: readonly string[]): void {
+  for (const table of tables) runCheck(db, `integrity_check(${quoteText(table)})`);
 }
 
 function runCheck(db: SqliteDatabase, pragma: string): void {
@@ -33,7 +50,7 @@ function runCheck(db: SqliteDatabase, pragma: string): void {
   try {
     const statement: Statement = db.prepare(`PRAGMA ${pragma}`);
     const rows = (statement.all?.() ?? [statement.get()]) as object[];
-    finding = rows.map((row) => String(Object.values(row)[0])).find((text) => DAMAGE.test(text));
+    finding = rows.map((row) => String(valuesOf(row)[0])).find((text) => DAMAGE.test(text));
   } catch (error) {
     // The check also evaluates the application's expressions.
     if (isStoreFailure(error)) throw error;
@@ -43,20 +60,19 @@ function runCheck(db: SqliteDatabase, pragma: string): void {
   throw markStoreError(Object.assign(error, { code: "SQLITE_CORRUPT" }));
 }
 
-/** Counts the intact pages, and the cells of each table and index. Rejects if SQLite was built without `dbstat`. */
-async function walkTrees(db: SqliteDatabase): Promise<{ readonly pages: number; readonly cells: Map<string, number> }> {
-  const statement: Statement<{ name: string; ncell: unknown; pagetype: string }> = db.prepare(
-    "SELECT name, ncell, pagetype FROM dbstat",
-  );
-  const cells = new Map<string, number>();
+/** Counts the intact pages, and the rows of each table and index. Rejects if SQLite was built without `dbstat`. */
+async function walkTrees(db: SqliteDatabase): Promise<{ readonly pages: number; readonly rows: Map<string, number> }> {
+  const statement: Statement = db.prepare(PAGES);
+  const rows = new Map<string, number>();
   let pages = 0;
-  for (const { name, ncell, pagetype } of statement.iterate?.() ?? []) {
-    if (pagetype === "corrupted") break;
+  for (const page of statement.iterate?.() ?? []) {
+    const [name, type, cells] = valuesOf(page) as [string, string, unknown];
+    if (type === "corrupted") break;
     pages++;
-    cells.set(name, (cells.get(name) ?? 0) + Number(ncell));
+    rows.set(name, (rows.get(name) ?? 0) + Number(cells));
     if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
   }
-  return { pages, cells };
+  return { pages, rows };
 }
 
 function countOtherPages(db: SqliteDatabase, pages: number, pageBytes: number): number {

@@ -7,14 +7,9 @@
  */
 
 import { realNextTick } from "../../base/fake-timers.js";
-import type { StoreNotice } from "../machine.js";
-import { outline } from "./sql-text.js";
 
 /** The calls of `nextTick` without a statement that end a scope. Streams and loaders take a few between statements. */
 const QUIET_ROUNDS = 32;
-/** Matches the outline of a statement that writes, up to the name of the table. */
-const WRITE =
-  /^(?:WITH .*? )?((?:(?:INSERT(?: OR \w+)?|REPLACE) INTO|UPDATE(?: OR \w+)?|DELETE FROM|(?:CREATE|ALTER|DROP) (?!TEMP)\w+) [^ ]+)/is;
 const RESOLVED = Promise.resolve();
 
 /**
@@ -35,16 +30,4 @@ export function lateStatements(connection: { readonly calls: number }, isAsync: 
     };
     void RESOLVED.then(enqueue);
   });
-}
-
-/** The notice for a statement that runs outside of any handler; undefined if it only reads. It quotes no values. */
-export function strayWriteNotice(sql: string): StoreNotice | undefined {
-  const write = WRITE.exec(outline(sql))?.[1];
-  if (write === undefined) return undefined;
-  return {
-    kind: "stray-write",
-    message:
-      `the statement ${write} ... was run outside a command, so the members may now have different rows. Write only in commands, ` +
-      "and await every statement that follows a timer or I/O",
-  };
 }

@@ -1,6 +1,6 @@
 /** Sees the SQL and the authorizer of the function that opens a connection. It has the connection before the store can wrap it. */
 
-const METHODS = ["prepare", "exec", "pragma", "run", "setAuthorizer"] as const;
+const METHODS = ["prepare", "exec", "pragma", "run", "query", "createTagStore", "setAuthorizer"] as const;
 
 export interface OpeningCall {
   readonly method: (typeof METHODS)[number];

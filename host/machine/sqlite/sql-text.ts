@@ -1,11 +1,12 @@
 /** Reads the text of SQL as far as the store needs: its statements, and their outermost words. */
 
 export const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
-const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
+export const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 /** Matches a semicolon, or a quoted text or a comment, in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
 const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
+const PARAMETER = new RegExp(`(\\?\\d*|[:@$][\\w$\\u0080-\\uffff]+)|${TOKEN.source}`, "g");
 const TRIGGER = /^(EXPLAIN\s+(QUERY\s+PLAN\s+)?)?CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
 /** Splits a script into statements, which give the script again if joined with semicolons. A trigger is one part. */
@@ -51,7 +52,7 @@ export function parseIndex(sql: string): { readonly terms: string[]; readonly co
   const parts: string[] = [];
   let depth = 0;
   let hasEnded = false;
-  for (const token of sql.match(ANY_TOKEN) ?? []) {
+  for (const token of allTokensOf(sql)) {
     if (token === ")") depth--;
     const separates: boolean = !hasEnded && depth === (token === "," ? 1 : 0) && /^[(,)]$/.test(token);
     if (token === "(") depth++;
@@ -63,9 +64,24 @@ export function parseIndex(sql: string): { readonly terms: string[]; readonly co
   return { terms, condition };
 }
 
+/** Like {@link tokensOf}, with the white space and the comments. */
+export function allTokensOf(sql: string): string[] {
+  return sql.match(ANY_TOKEN) ?? [];
+}
+
 /** The words, quoted texts and symbols of a script. The stored digests of migrations depend on this result. */
 export function tokensOf(sql: string): string[] {
-  return (sql.match(ANY_TOKEN) ?? []).filter((token) => !/^(\s|--|\/\*)/.test(token));
+  return allTokensOf(sql).filter((token) => !/^(\s|--|\/\*)/.test(token));
+}
+
+/** A statement with NULL in place of each parameter. */
+export function withoutParameters(statement: string): string {
+  return statement.replace(PARAMETER, (text, parameter) => (parameter === undefined ? text : " NULL "));
+}
+
+/** Replaces the statements of a script. */
+export function mapScript(script: string, replace: (statement: string) => string): string {
+  return splitScript(script).map(replace).join(";");
 }
 
 /** The name that a word of an {@link outline} stands for. */

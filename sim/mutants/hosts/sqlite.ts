@@ -84,7 +84,7 @@ const MUTANTS: readonly Mutant[] = [
     name: "sqlite-image-ignores-log",
     rule: "An image has the pages that are still in the write-ahead log.",
     file: "host/machine/sqlite/image.ts",
-    text: "row.log === row.checkpointed",
+    text: "logged === moved",
     instead: "true",
   },
   {

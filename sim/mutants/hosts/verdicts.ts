@@ -72,7 +72,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
     ["imports-an-old-version", "An imported database has run all migrations.", IMPORT, "applied.length !== wanted.length", "false"],
   ],
   "machine/sqlite/indexes": [
-    ["ignores-indexes", "Each row is looked up in each index.", "host/machine/sqlite/indexes.ts", "if (!found)", "if (found === null)"],
+    ["ignores-indexes", "Each row is looked up in each index.", "host/machine/sqlite/indexes.ts", "(range)) > 0", "(range)) < 0"],
     ["keeps-the-indexes-of-a-snapshot", "Wrong indexes in a snapshot are rebuilt.",
       "host/machine/sqlite/database-file.ts", 'exec("REINDEX")', 'exec("SELECT 1")'],
     ["compares-without-checking-indexes", "A comparison verifies the indexes.",

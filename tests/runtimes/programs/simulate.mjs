@@ -54,7 +54,7 @@ for (const [machine, message] of [
       "julianday('now') > julianday('2090-01-01')",
       sqliteStore((file) => new Database(file), { nativeDates: true }),
     ),
-    /reads the clock in SQLite's julianday\(\).*state\.notes\[0\]\.value/s,
+    /julianday\(\) in this statement.*nativeDates/s,
   ],
   [storing("date(0, 'unixepoch', 'localtime')"), /reads the time zone in SQLite's 'localtime'/],
   [storing("(SELECT id FROM owners LIMIT 1)"), /reads the order of rows without ORDER BY/],

@@ -2,7 +2,7 @@
 /** SQL's clock and randomness in a replica, against SQLite's own functions. The argument names the driver. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
 
 const driver = await import(process.argv[2]);
@@ -26,9 +26,7 @@ const machineOf = (migrations, store = sqliteStore(open)) =>
 
 async function start(machine, options) {
   const replica = await startReplica(machine, options);
-  const notices = [];
-  replica.on("notice", (notice) => notices.push(notice));
-  return { replica, notices, run: (...call) => replica.commands.run(call), all: (sql) => replica.queries.all(sql) };
+  return { replica, run: (...call) => replica.commands.run(call), all: (sql) => replica.queries.all(sql) };
 }
 
 const SCHEMA = `
@@ -86,10 +84,6 @@ async function checkClock({ all, replica }) {
   assert.equal((await replica.commands.read(sizes)).v, native.prepare(sizes).get().v);
 }
 
-/** Bun's driver returns a whole number from a function as an integer. */
-const comparable = (rows) =>
-  "Bun" in globalThis ? rows.map((row) => row.map((text) => text.replace(/\.0$/, ""))) : rows;
-
 async function checkResults({ all, run }) {
   const days = ["2024", "2023", "1900", "1969", "0099", "9999"].flatMap((year) =>
     ["01-01", "02-28", "02-29", "02-30", "04-30", "04-31", "12-31", "13-01", "06-00"].map((day) => `${year}-${day}`),
@@ -134,7 +128,7 @@ async function checkResults({ all, run }) {
   ]) {
     for (const rest of ["", ", 'unixepoch'", ", 'auto'", ", '+1 month'", ", 'now'"]) {
       const sql = `SELECT quote(${start}value${rest})), quote(value) FROM times`;
-      assert.deepEqual(comparable(await all(sql)), comparable(native.prepare(sql).all().map(Object.values)), sql);
+      assert.deepEqual(await all(sql), native.prepare(sql).all().map(Object.values), sql);
     }
   }
 }
@@ -144,7 +138,7 @@ async function checkStoredCalls({ replica, run }) {
   await refuses("INSERT INTO tasks (due) VALUES (?)", "NOW");
   await refuses("UPDATE tasks SET due = trim(?)", " subsec ");
   await refuses("INSERT INTO tasks (due) SELECT at FROM loose");
-  await refuses("INSERT INTO people VALUES ('1990-01-01')");
+  await assert.rejects(run("INSERT INTO people VALUES ('1990-01-01')"), /non-deterministic|julianday/);
   await refuses(`INSERT INTO "date" (at) VALUES ('now')`);
   await refuses(`INSERT INTO "date" (other) VALUES ('now')`);
   await refuses("CREATE INDEX of_loose ON loose (date(at))");
@@ -173,28 +167,64 @@ async function checkStoredCalls({ replica, run }) {
   }
 }
 
-async function checkNotices() {
+async function checkUnpinned() {
   const untrusting = (file) => {
     const db = open(file);
     db.exec("PRAGMA trusted_schema = OFF");
     return db;
   };
-  for (const [store, expected] of [
-    [sqliteStore(open, { nativeDates: true }), /has 'now'.*nativeDates/],
-    [sqliteStore((file) => Object.assign(open(file), { function: undefined })), /has random\(.*no method function\(\)/],
-    [sqliteStore(untrusting), /has random\(.*trusted_schema/],
+  const schema = `CREATE TABLE t (v, made DEFAULT (datetime('now'))); CREATE TABLE log (v);
+    CREATE VIEW today AS SELECT strftime('%d') AS day;
+    CREATE TRIGGER gone AFTER DELETE ON t BEGIN INSERT INTO log VALUES (unixepoch('subsec')); END`;
+  const draws = ["INSERT INTO log VALUES (random())", "INSERT INTO log VALUES (CURRENT_DATE)"];
+  for (const [store, reason, pinsDraws] of [
+    [sqliteStore(open, { nativeDates: true }), /nativeDates/, true],
+    [sqliteStore((file) => Object.assign(open(file), { function: undefined })), /no method function\(\)/, false],
+    [sqliteStore(untrusting), /trusted_schema/, false],
   ]) {
-    const { notices, replica, run } = await start(machineOf(["CREATE TABLE t (v)"], store));
-    await run("INSERT INTO t VALUES (date('2030-01-01'))");
-    assert.deepEqual(notices, []);
-    for (const value of ["random()", "date('now')", "time('now')"]) await run(`INSERT INTO t VALUES (${value})`);
-    assert.deepEqual(
-      notices.map(({ kind }) => kind),
-      ["unpinned-sql"],
-    );
-    assert.match(notices[0].message, expected);
+    const { all, replica, run } = await start(machineOf([schema], store));
+    const refuses = (...call) => assert.rejects(run(...call), reason, call[0]);
+    await run("INSERT INTO t VALUES (?, datetime(?, 'unixepoch', 'subsec')) -- random()", "soon", 0);
+    await run("UPDATE t SET v = 'date(''now'')', made = date(made)");
+    await refuses("INSERT INTO t (v) VALUES (1)");
+    await refuses("INSERT INTO log SELECT day FROM today");
+    await refuses("DELETE FROM t");
+    await refuses("INSERT INTO log VALUES (date(?))", "NOW");
+    await refuses("INSERT INTO log VALUES (1); INSERT INTO log VALUES (timediff('2020-01-01', coalesce(NULL, 'now')))");
+    await refuses("CREATE TABLE later (at DEFAULT (time())); INSERT INTO later DEFAULT VALUES");
+    for (const sql of draws) await (pinsDraws ? run(sql) : refuses(sql));
+    // The schema's rollback also ends what was known of it.
+    await assert.rejects(run("DROP TRIGGER gone; DELETE FROM t; typo"), /syntax/);
+    await refuses("DELETE FROM t");
+    await run("DROP TRIGGER gone");
+    await run("DELETE FROM t");
+    assert.deepEqual(await all("SELECT count(*), typeof(random()) FROM log, today"), [[pinsDraws ? 2 : 0, "integer"]]);
     await replica.stop();
   }
+  await assert.rejects(start(machineOf([`${schema}; ${draws[0]}`], sqliteStore(untrusting))), /trusted_schema/);
+}
+
+/** Python's and PHP's SQLite take a word in double quotes for a text, and SQLite keeps accepting such a schema. */
+async function checkDoubleQuotes() {
+  const directory = mkdtempSync("quotes-");
+  const schema = `CREATE TABLE t ("a day", at DEFAULT (datetime('now')), CHECK ("date"("t"."a day") <> 'its'));
+    CREATE INDEX by_month ON t (strftime('%Y-%m', "A DAY") COLLATE "nocase") WHERE "a day" <> 'never'`;
+  mkdirSync(`${directory}/machine`);
+  const file = `${directory}/machine/state.db`;
+  const old = open(file);
+  old.exec(schema);
+  old.close();
+  const bytes = readFileSync(file, "latin1").replace(/'(its|%Y-%m|never)'/g, '"$1"');
+  writeFileSync(file, bytes, "latin1");
+  const commands = { add: (db, day) => db.prepare(`INSERT INTO t ("a day") VALUES (?)`).run(day).changes };
+  const initial = (db) => db.exec(schema);
+  const { replica } = await start(defineDurableMachine({ name: "t", ...sqliteStore(open), initial, commands }), {
+    data: directory,
+  });
+  assert.equal(await replica.commands.add("2027-03-01"), 1);
+  await assert.rejects(replica.commands.add("now"), /non-deterministic/);
+  await replica.stop();
+  rmSync(directory, { recursive: true });
 }
 
 await checkReplay();
@@ -202,6 +232,7 @@ const member = await start(machineOf(LIST));
 assert.equal((await member.all("SELECT DISTINCT id FROM tasks")).length, 2);
 for (const check of [checkClock, checkResults, checkStoredCalls]) await check(member);
 await member.replica.stop();
-await checkNotices();
+await checkUnpinned();
+await checkDoubleQuotes();
 rmSync(data, { recursive: true });
 console.log("passed");

@@ -3,9 +3,12 @@
 // @ts-nocheck: it imports the built package
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import Database from "better-sqlite3";
 import { Kysely, SqliteDialect } from "kysely";
 import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+
+let late;
 
 function add(database, names) {
   const orm = new Kysely({ dialect: new SqliteDialect({ database }) });
@@ -21,7 +24,9 @@ const define = (more) =>
       add,
       all,
       forgetAwait: (db, names) => void add(db, names),
-      addLater: (db) => void setTimeout(() => db.exec("INSERT INTO tags VALUES ('secret')")),
+      addLater(db) {
+        late = sleep(0).then(() => db.exec("INSERT INTO tags VALUES ('secret')"));
+      },
     },
     queries: { add, all },
     ...more,
@@ -65,11 +70,9 @@ for (const [kind, fail] of Object.entries(FAILURES)) {
   });
 }
 
-test("a write behind a timer is reported without its values", async (context) => {
+test("a write behind a timer is refused without its values", async (context) => {
   const replica = await start(context, define());
-  const notice = new Promise((resolve) => replica.on("notice", resolve));
   await replica.commands.addLater();
-  const { kind, message } = await notice;
-  assert.equal(kind, "stray-write");
-  assert.match(message, /INSERT INTO tags \.\.\. was run outside a command/);
+  await assert.rejects(late, /^TypeError: INSERT INTO tags is outside a command/);
+  assert.equal(await replica.queries.all(), "x");
 });

@@ -488,7 +488,7 @@ test("a closed connection stops no member from a query, from another replica, or
   await commands.wait();
 });
 
-test("statistics that one member may gather by itself are reported", async () => {
+test("no member gathers statistics by itself, or else that is reported", async () => {
   let kept;
   const opening = (use) => () =>
     start(
@@ -500,21 +500,24 @@ test("statistics that one member may gather by itself are reported", async () =>
         }),
       ),
     );
-  const inCommand = (sql) => async () => (await start(shop)).commands.exec(sql);
   for (const [act, isReported] of [
     [opening((db) => db.exec("PRAGMA foreign_keys = ON; PRAGMA optimize=0x10002")), true],
     [opening((db) => (db.pragma ?? db.exec).call(db, db.pragma ? "optimize" : "PRAGMA optimize")), true],
     [opening((db) => db.exec("ANALYZE")), true],
     [opening((db) => db.prepare("ANALYZE")), false],
-    [() => attempt(() => kept.exec("analyze users")), true],
-    [inCommand("SELECT 1; /* weekly */ pragma main.optimize"), true],
-    [inCommand("SELECT * FROM pragma_optimize(2)"), true],
-    [inCommand("PRAGMA analysis_limit = 400; ANALYZE; SELECT 'PRAGMA optimize'"), false],
   ]) {
     notices.length = 0;
     await act();
     assert.equal(/run ANALYZE in a command/.test(noticeOf("local-statistics")), isReported, String(act));
   }
+  assert.throws(() => kept.exec("analyze users"), /analyze is outside a command/);
+  const { commands } = await start(shop);
+  const count = () => commands.value("SELECT count(*) FROM sqlite_master WHERE name = 'sqlite_stat1'");
+  await commands.exec("CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1), (2)");
+  await commands.exec("SELECT 1; /* weekly */ pragma main.optimize = 0x10002; SELECT * FROM pragma_optimize(0x10002)");
+  assert.equal(await count(), 0);
+  await commands.exec("PRAGMA analysis_limit = 400; ANALYZE; SELECT 'PRAGMA optimize'");
+  assert.equal(await count(), 1);
 });
 
 test("an ANALYZE that is undone leaves no statistics in the connection", async () => {

@@ -5,15 +5,18 @@
 
 import { randomFillSync } from "node:crypto";
 import type { Pin } from "../../pin.js";
-import { type Queryable, type SqliteDatabase, selectNumber, selectRows } from "../driver.js";
+import { type Queryable, type SqliteDatabase, selectNumber, selectRows, selectValue, valuesOf } from "../driver.js";
 import { computeCommon } from "./common-dates.js";
 import { DATE_FUNCTIONS, HAS_READ, REFUSE } from "./stored-calls.js";
+import type { Gap } from "./unpinned-calls.js";
 
 const KEYWORDS = { current_date: "date", current_time: "time", current_timestamp: "datetime" };
+const ALL_FUNCTIONS = [...DATE_FUNCTIONS.keys(), ...Object.keys(KEYWORDS), "random", "randomblob"];
 /** The options with which the drivers keep integers apart from reals. */
 const EXACT = { useBigIntArguments: true, safeIntegers: true };
 /** SQLite's default limit of a blob. */
 const MAX_BLOB_BYTES = 1_000_000_000;
+const LOWEST_INTEGER = -(2n ** 63n);
 /** Matches the words for the clock and the time zone. SQLite reads a text only up to a NUL. */
 const IMPURE_WORD = /^(now|subsec|subsecond|localtime|utc)(\0|$)/i;
 const BUILT_IN = "(SELECT name FROM pragma_function_list GROUP BY name HAVING min(builtin) = 1)";
@@ -22,7 +25,7 @@ type SqlFunction = (...args: unknown[]) => unknown;
 type Register = (name: string, options: object, run: SqlFunction) => unknown;
 
 interface Original {
-  get(...args: unknown[]): { v: unknown };
+  get(...args: unknown[]): unknown;
   setReadBigInts?(isOn: boolean): void;
   safeIntegers?(isOn: boolean): void;
 }
@@ -41,6 +44,11 @@ export class Overrides {
   /** Whether the date functions refuse the clock and the time zone, as they must in a stored call. */
   isRefusing = false;
   #pin: Pin | undefined;
+  /** Registers a function, unless the application has its own. Undefined unless the overrides are installed. */
+  #override: Register | undefined;
+  /** Whether the driver stores a function's whole result as an integer, as Bun does. */
+  #lacksReals = false;
+  #hasJulianDay = false;
   /** Whether the running handler has read the clock or the time zone through a date function. */
   #hasRead = false;
   /** The real time of the running statement, which must not change between its rows. */
@@ -73,43 +81,76 @@ export class Overrides {
     this.isRefusing = false;
   }
 
+  /** Whether `julianday` returns integers for good, as earlier entries need it. No driver can remove a function. */
+  get roundsJulianDays(): boolean {
+    return this.#lacksReals && this.#hasJulianDay;
+  }
+
   /**
    * Overrides the functions that the application has not.
    * @param raw runs statements on the same connection
-   * @returns the reason if that is impossible
+   * @returns those that do not follow the pin
    */
-  install(raw: Queryable): string | undefined {
-    const register: Register | undefined = Reflect.get(this.db, "function")?.bind(this.db);
-    if (register === undefined) return "the SQLite driver has no method function()";
-    // No driver can mark a function as innocuous, so defaults, triggers and indexes could not call it.
-    if (selectNumber(raw, "PRAGMA trusted_schema") === 0) return "the connection has turned trusted_schema off";
+  install(raw: Queryable): Gap | undefined {
     const builtIn = new Set(selectRows<{ name: string }>(raw, ["name"], BUILT_IN).map(({ name }) => name));
+    const gapOf = (names: Iterable<string>, reason: string) => {
+      const functions = [...names].filter((name) => builtIn.has(name));
+      return functions.length === 0 ? undefined : { functions, reason };
+    };
+    const register: Register | undefined = Reflect.get(this.db, "function")?.bind(this.db);
+    if (register === undefined) return gapOf(ALL_FUNCTIONS, "the SQLite driver has no method function()");
+    // No driver can mark a function as innocuous, so defaults, triggers and indexes could not call it.
+    if (selectNumber(raw, "PRAGMA trusted_schema") === 0)
+      return gapOf(ALL_FUNCTIONS, "the connection has turned trusted_schema off");
     const override: Register = (name, options, run) =>
       builtIn.has(name) && register(name, { ...EXACT, ...options }, run);
-    for (const [name, times] of this.pinsDates || this.surroundings ? DATE_FUNCTIONS : []) {
-      const run: SqlFunction = (...args) =>
-        computeCommon(name, args) ?? this.#compute(name, this.#resolve(name, times, args));
-      if (name === "timediff") override(name, { deterministic: true }, (one, other) => run(one, other));
-      else override(name, { deterministic: true, varargs: true }, run);
-    }
-    for (const [keyword, name] of Object.entries(KEYWORDS))
-      override(keyword, {}, () => this.#compute(name, [this.#now(keyword.toUpperCase(), this.#pin)]));
+    this.#override = override;
+    register(HAS_READ, {}, () => Number(this.#hasRead));
+    this.#lacksReals = selectValue(raw, `SELECT typeof(${HAS_READ}())`) === "integer";
+    for (const name of this.pinsDates || this.surroundings ? DATE_FUNCTIONS.keys() : [])
+      if (name !== "julianday" || !this.#lacksReals) this.#overrideDate(name);
+    this.overrideKeywords(false);
     override("random", {}, () => {
-      const value = new DataView(this.#bytes("random()", 8).buffer).getBigInt64(0);
+      const isReal = this.#pin === undefined && this.surroundings === undefined;
+      const value = isReal ? drawInteger() : new DataView(this.#bytes("random()", 8).buffer).getBigInt64(0);
       // As in SQLite, the result is never the lowest integer, whose abs() overflows.
-      return value === -(2n ** 63n) ? 0n : value;
+      return value === LOWEST_INTEGER ? 0n : value;
     });
     override("randomblob", {}, (given) => {
       const length = Math.max(1, Number.parseInt(String(given), 10) || 1);
       if (length > MAX_BLOB_BYTES) throw new RangeError("string or blob too big");
       return Buffer.from(this.#bytes("randomblob()", length).buffer);
     });
-    register(HAS_READ, {}, () => Number(this.#hasRead));
     register(REFUSE, {}, (isOn) => {
       this.isRefusing = Number(isOn) === 1;
       return null;
     });
-    return undefined;
+    if (!this.pinsDates) return gapOf(DATE_FUNCTIONS.keys(), "sqliteStore has the option nativeDates");
+    return gapOf(
+      this.#lacksReals ? ["julianday"] : [],
+      "this driver cannot override it, unlike in julianday(datetime('now'))",
+    );
+  }
+
+  /**
+   * Registers CURRENT_DATE and its like. That fails while a statement is running.
+   * @param areConstant whether SQLite computes them once for a statement, as it does with its own. It then also accepts
+   * them in an index or a generated column, and no other connection could read that schema
+   */
+  overrideKeywords(areConstant: boolean): void {
+    for (const [keyword, name] of Object.entries(KEYWORDS))
+      this.#override?.(keyword, { deterministic: areConstant }, () =>
+        this.#compute(name, [this.#now(keyword.toUpperCase(), this.#pin)]),
+      );
+  }
+
+  /** Overrides `julianday` even if the driver spoils its results, as the rules before `Pin.isExact` demand. */
+  overrideJulianDay(): void {
+    if (this.pinsDates && !this.#hasJulianDay) this.#overrideDate("julianday");
+  }
+
+  get isInstalled(): boolean {
+    return this.#override !== undefined;
   }
 
   close(): void {
@@ -118,10 +159,27 @@ export class Overrides {
     this.#scratch = undefined;
   }
 
+  #overrideDate(name: string): void {
+    const times = DATE_FUNCTIONS.get(name) ?? [];
+    const run: SqlFunction = (...args) =>
+      computeCommon(name, args) ?? this.#compute(name, this.#resolve(name, times, args));
+    if (name === "timediff") this.#override?.(name, { deterministic: true }, (one, other) => run(one, other));
+    else this.#override?.(name, { deterministic: true, varargs: true }, run);
+    this.#hasJulianDay ||= name === "julianday";
+  }
+
   #now(source: string, pin: Pin | undefined): string {
-    const given = pin?.now ?? this.surroundings?.now(source);
-    if (given === undefined) this.#realNow ??= Date.now();
-    return new Date(given ?? (this.#realNow as number)).toISOString();
+    return new Date(pin?.now ?? this.surroundings?.now(source) ?? this.#readClock()).toISOString();
+  }
+
+  #readClock(): number {
+    if (this.#realNow !== undefined) return this.#realNow;
+    this.#realNow = Date.now();
+    // Some statements pass no wrapper, and so never call `beginStatement`.
+    void Promise.resolve().then(() => {
+      this.#realNow = undefined;
+    });
+    return this.#realNow;
   }
 
   #bytes(source: string, length: number): Uint8Array {
@@ -156,9 +214,9 @@ export class Overrides {
     const common = computeCommon(name, args);
     if (common !== undefined) return common;
     const statements = this.#originals.get(name) ?? [];
-    statements[args.length] ??= this.#prepare(`SELECT ${name}(${args.map(() => "?")}) AS v`);
+    statements[args.length] ??= this.#prepare(`SELECT ${name}(${args.map(() => "?")})`);
     this.#originals.set(name, statements);
-    return statements[args.length]?.get(...args).v;
+    return valuesOf(statements[args.length]?.get(...args))[0];
   }
 
   #prepare(sql: string): Original {
@@ -168,6 +226,15 @@ export class Overrides {
     statement.safeIntegers?.(true);
     return statement;
   }
+}
+
+/** Real random integers. Asking the system for each would take thirty times as long as SQLite's own function. */
+const pool = new BigInt64Array(512);
+let pooled = 0;
+
+function drawInteger(): bigint {
+  if (pooled === 0) pooled = randomFillSync(pool).length;
+  return pool[--pooled] as bigint;
 }
 
 /** The word for the clock or the time zone that a value is. SQLite also reads a blob as text. */

@@ -11,11 +11,12 @@
  */
 
 import type { Pin } from "../../pin.js";
-import { type Executable, selectValue } from "../driver.js";
+import type { Executable } from "../driver.js";
 import type { Sql } from "../scope.js";
 import { outline, splitScript } from "../sql-text.js";
 import type { Overrides } from "./overrides.js";
 import { createTriggers, dropTriggers, listTriggers, MAY_CALL_DATE } from "./stored-calls.js";
+import { UnpinnedCalls } from "./unpinned-calls.js";
 
 // These two match an outline.
 const DEFINES = /^(CREATE|ALTER|DROP) /i;
@@ -23,23 +24,26 @@ const DEFINES = /^(CREATE|ALTER|DROP) /i;
 const ONLY_STORES = /^(CREATE (UNIQUE )?INDEX|ALTER) /i;
 /** A change of `temp_store` drops all temporary triggers. */
 const MAY_UNSETTLE = /\b(CREATE|ALTER|DROP|temp_store\w*)\b/i;
-const ASKS_FOR_NOW =
-  /'now'|\(\s*'subsec|\b(date|time|datetime|julianday|unixepoch)\(\s*\)|\bstrftime\(\s*'[^']*'\s*\)/i;
-const ASKS_FOR_ANY = new RegExp(`${ASKS_FOR_NOW.source}|\\bcurrent_(date|time|timestamp)\\b|\\brandom(blob)?\\(`, "i");
+/** A statement that gives an index or a generated column a keyword such as CURRENT_DATE matches both of these. */
+const KEYWORD = /\bcurrent_(date|time)/i;
+const MAY_STORE = /\b(INDEX\b|AS\s*(\(|\/\*|--))/i;
 
 const byDatabase = new WeakMap<object, PinnedSql>();
 
 export class PinnedSql {
   #state: "native" | "provisional" | "settled" | "unpinnable" = "native";
-  /** The SQL that still differs between members, until a notice has named it. */
-  #gap: { readonly pattern: RegExp; readonly reason: string } | undefined;
+  /** `Pin.isExact` of the latest handler. */
+  #isExact = false;
+  /** Undefined if all functions follow the pin. */
+  #unpinned: UnpinnedCalls | undefined;
+  /** Whether a rollback may have changed the schema since the last transaction began. */
+  #hasDefined = false;
 
   /** @param raw has the driver's own methods of `db` */
   constructor(
     db: object,
     private readonly raw: Executable,
     readonly overrides: Overrides,
-    private readonly onGap: (message: string) => void,
   ) {
     byDatabase.set(db, this);
   }
@@ -52,13 +56,9 @@ export class PinnedSql {
   /** Installs the overrides, unless that has been tried. */
   install(): void {
     if (this.#state !== "native") return;
-    const reason = this.overrides.install(this.raw);
-    this.#state = reason === undefined ? "provisional" : "unpinnable";
-    if (reason !== undefined) this.#gap = { pattern: ASKS_FOR_ANY, reason };
-    else if (!this.overrides.pinsDates)
-      this.#gap = { pattern: ASKS_FOR_NOW, reason: "sqliteStore has the option nativeDates" };
-    if (this.#gap !== undefined)
-      this.#reportGap(String(selectValue(this.raw, "SELECT group_concat(sql) FROM sqlite_master")));
+    const gap = this.overrides.install(this.raw);
+    this.#state = this.overrides.isInstalled ? "provisional" : "unpinnable";
+    this.#unpinned = gap && new UnpinnedCalls(this.raw, gap);
   }
 
   /** Begins a handler, inside its transaction. */
@@ -66,6 +66,12 @@ export class PinnedSql {
     this.install();
     this.end();
     this.overrides.pin = pin;
+    if (!pin.isExact) this.overrides.overrideJulianDay();
+    if (pin.isExact !== this.#isExact) {
+      this.#isExact = pin.isExact;
+      this.overrides.overrideKeywords(pin.isExact);
+      if (this.#state === "settled") this.#state = "provisional";
+    }
     if (this.#state === "provisional") this.#renewTriggers();
   }
 
@@ -76,6 +82,8 @@ export class PinnedSql {
 
   /** Commits the triggers. Call this before each transaction. */
   settle(): void {
+    if (this.#hasDefined) this.#unpinned?.forget();
+    this.#hasDefined = false;
     if (this.#state !== "provisional") return;
     this.#renewTriggers();
     this.#state = "settled";
@@ -85,20 +93,61 @@ export class PinnedSql {
   note(sql: Sql): void {
     const { overrides } = this;
     overrides.beginStatement();
-    if (overrides.pin !== undefined) this.#reportGap(sql.text);
-    else if (sql.isStructural && this.#state === "settled" && MAY_UNSETTLE.test(sql.text)) this.#state = "provisional";
+    if (overrides.pin === undefined && sql.isStructural && this.#state === "settled" && MAY_UNSETTLE.test(sql.text))
+      this.#state = "provisional";
+  }
+
+  /** @throws if the running handler must not run this statement */
+  check(text: string, parameters?: readonly unknown[]): void {
+    this.#refusing?.check(text, parameters);
   }
 
   /** Runs a statement that may change the schema. */
   runStatement<Result>(text: string, call: () => Result): Result {
-    return this.#affectsTriggers(text) ? this.#define(text, call) : call();
+    try {
+      return this.compile(text, () => (this.#affectsTriggers(text) ? this.#define(text, call) : call()));
+    } finally {
+      this.#noteDefinition();
+    }
   }
 
-  /** Runs a script that may change the schema. Its later statements need the triggers for what its earlier ones create. */
-  runScript(script: string, exec: (text: string) => unknown): unknown {
-    if (!this.#affectsTriggers(script)) return exec(script);
-    const statements = splitScript(script).filter((text) => outline(text) !== "");
-    return statements.map((text) => this.runStatement(text, () => exec(text))).at(-1);
+  /** Runs a call that may compile a definition. SQLite refuses to store the keywords only while they are volatile. */
+  compile<Result>(text: string, call: () => Result): Result {
+    if (!(this.#isExact && KEYWORD.test(text) && MAY_STORE.test(text) && DEFINES.test(outline(text)))) return call();
+    this.overrides.overrideKeywords(false);
+    try {
+      return call();
+    } finally {
+      this.overrides.overrideKeywords(true);
+    }
+  }
+
+  /** Runs a script in a handler. Its later statements may need the triggers for what its earlier ones create. */
+  runScript({ isStructural }: Sql, script: string, exec: (text: string) => unknown): unknown {
+    const isWatched = this.#refusing?.concerns(script) === true;
+    const partsOf = () => splitScript(script).filter((text) => outline(text) !== "");
+    if (!isStructural) {
+      for (const text of isWatched ? partsOf() : []) this.check(text);
+      return exec(script);
+    }
+    if (!isWatched && !this.#affectsTriggers(script) && !(this.#isExact && KEYWORD.test(script))) {
+      this.#noteDefinition();
+      return exec(script);
+    }
+    const run = (text: string) => {
+      this.check(text);
+      return this.runStatement(text, () => exec(text));
+    };
+    return partsOf().map(run).at(-1);
+  }
+
+  get #refusing(): UnpinnedCalls | undefined {
+    return this.overrides.pin?.isExact === true ? this.#unpinned : undefined;
+  }
+
+  #noteDefinition(): void {
+    this.#unpinned?.forget();
+    this.#hasDefined = true;
   }
 
   get #needsTriggers(): boolean {
@@ -128,16 +177,6 @@ export class PinnedSql {
   #renewTriggers(): void {
     if (!this.#needsTriggers) return;
     dropTriggers(this.raw);
-    createTriggers(this.raw);
-  }
-
-  #reportGap(sql: string): void {
-    const found = this.#gap?.pattern.exec(sql);
-    if (!found) return;
-    const message =
-      `the machine's SQL has ${found[0]}, which gives each member another value, because ${this.#gap?.reason}. ` +
-      "Change that, or pass context.now and context.uuid() as parameters";
-    this.onGap(message);
-    this.#gap = undefined;
+    createTriggers(this.raw, this.#isExact);
   }
 }

@@ -6,7 +6,7 @@
  */
 
 import { type Executable, selectRows } from "../driver.js";
-import { parseIndex, quoteName, quoteText, wordsOf } from "../sql-text.js";
+import { allTokensOf, parseIndex, quoteName, quoteText, wordsOf } from "../sql-text.js";
 
 /** For each date function, the positions of the arguments that are times. A missing one means now. */
 export const DATE_FUNCTIONS: ReadonlyMap<string, readonly number[]> = new Map([
@@ -35,10 +35,12 @@ interface Definition {
   readonly sql: string;
 }
 
-export function createTriggers(db: Executable): void {
+/** @param isExact see `Pin.isExact`. Before that, a table with a text in double quotes takes no rows */
+export function createTriggers(db: Executable, isExact: boolean): void {
   const definitions = selectRows<Definition>(db, ["type", "tbl_name", "sql"], DEFINITIONS);
-  for (const [at, { sql, tbl_name: table, type }] of definitions.entries()) {
-    if (!MAY_CALL_DATE.test(sql)) continue;
+  for (const [at, { sql: stored, tbl_name: table, type }] of definitions.entries()) {
+    if (!MAY_CALL_DATE.test(stored)) continue;
+    const sql = isExact ? withSingleQuotes(db, table, stored) : stored;
     const { condition, terms } = type === "index" ? parseIndex(sql) : { condition: "1", terms: storedExpressions(sql) };
     if (!MAY_CALL_DATE.test(`${terms} ${condition}`)) continue;
     const probe = `SELECT ${terms} FROM main.${quoteName(table)} WHERE ${matchNewRow(db, table)} AND (${condition})`;
@@ -55,6 +57,19 @@ export function listTriggers(db: Executable): string[] {
 
 export function dropTriggers(db: Executable): void {
   for (const name of listTriggers(db)) db.exec(`DROP TRIGGER temp.${name}`);
+}
+
+/** A stored definition may have texts in double quotes, which most drivers refuse in a trigger. */
+function withSingleQuotes(db: Executable, table: string, sql: string): string {
+  const columns = selectRows<{ name: string }>(db, ["name"], `pragma_table_xinfo(${quoteText(table)}, 'main')`);
+  const names = new Set(["rowid", "oid", "_rowid_", ...columns.map(({ name }) => name.toLowerCase())]);
+  const tokens = allTokensOf(sql);
+  const words = tokens.map((token, at) => {
+    const text = token.slice(1, -1).replaceAll('""', '"');
+    const isText = token.startsWith('"') && !names.has(text.toLowerCase());
+    return isText && !/^\s*[(.]/.test(tokens.slice(at + 1, at + 3).join("")) ? quoteText(text) : token;
+  });
+  return words.join("");
 }
 
 /** The condition for the row that a trigger has fired for. */

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
 import { defineDurableMachine, sqliteStore } from "../../../../host/index.js";
-import { checkIntegrity } from "../../../../host/machine/sqlite/integrity.js";
+import { checkIndexes, checkStructure } from "../../../../host/machine/sqlite/integrity.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
-import { openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 
 const USERS = "CREATE TABLE users (name TEXT, note TEXT, score REAL, initial AS (substr(name, 1, 1)))";
 const ROWS = `INSERT INTO users (name, note, score) VALUES ('adalovelace', '-note', 2), ('Bob', '-b', 0.5), ('eve', '-e', NULL);
@@ -49,6 +49,9 @@ function open(file: string) {
   return db;
 }
 
+const checkIntegrity = (db: Database) => checkStructure(db).then(() => checkIndexes(db));
+const countTo = (last: number) => `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${last})`;
+
 describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
   it.each(SCHEMAS)("finds a flipped bit, and otherwise only seeks: %s", async (schema) => {
     const file = create(schema);
@@ -57,10 +60,67 @@ describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
     await checkIntegrity(db);
     const statements = prepare.mock.calls.map(([sql]) => sql);
     expect(statements.join()).not.toContain("_check");
-    const plan = db.prepare(`EXPLAIN QUERY PLAN ${statements.find((sql) => sql.includes("INDEXED BY"))}`).all();
+    const plan = db.prepare(`EXPLAIN QUERY PLAN ${statements.find((sql) => sql.includes("NOT EXISTS"))}`).all();
     expect(plan.map(({ detail }) => detail).join()).toMatch(/SEARCH .*INDEX .*=\?\)/);
     damage(file);
     await expect(checkIntegrity(open(file))).rejects.toMatchObject({ code: "SQLITE_CORRUPT" });
+  });
+
+  it.each([
+    "(a, b, name)",
+    "(a, b, name, PRIMARY KEY (a, b DESC)) WITHOUT ROWID",
+    "(a, b, name, PRIMARY KEY (b COLLATE NOCASE DESC, a)) WITHOUT ROWID",
+  ])("looks up each row once, in short ranges: %s", async (table) => {
+    const db = open(create(USERS)) as Database & { function(...args: unknown[]): void };
+    const seen: number[] = [];
+    db.function("seen", { deterministic: true }, (value: number) => seen.push(value) * 0 + value);
+    const mixed =
+      "CASE i % 4 WHEN 0 THEN i WHEN 1 THEN i / 7.0 WHEN 2 THEN 'a' || char(0) || i ELSE CAST(i AS BLOB) END";
+    db.exec(`CREATE TABLE t ${table}; CREATE INDEX of_t ON t (seen(name)) WHERE name > 0;
+      ${countTo(5000)} INSERT INTO t SELECT iif(i % 4 = 2, i, i % 2), ${mixed}, i FROM n`);
+    seen.length = 0;
+    const ends: number[] = [];
+    const prepare = db.prepare.bind(db);
+    db.prepare = (sql) => {
+      ends.push(new Set(seen).size);
+      return prepare(sql);
+    };
+    await checkIndexes(db);
+    expect(new Set(seen).size).toBe(5000);
+    expect(seen.length % 5000).toBe(0);
+    expect(Math.max(...ends.map((end, at) => end - (ends[at - 1] ?? 0)))).toBeLessThanOrEqual(512);
+  });
+
+  it("finds an entry without a row", async () => {
+    const file = create(`${USERS}; CREATE INDEX names ON users (name)`);
+    const db = open(file);
+    const { bytes, page } = db
+      .prepare("SELECT pgoffset AS page, pgsize AS bytes FROM dbstat WHERE name = 'names'")
+      .get() as Record<"bytes" | "page", number>;
+    const before = readFileSync(file).subarray(page, page + bytes);
+    db.exec("DELETE FROM users WHERE name = 'Bob'");
+    writeFileSync(file, readFileSync(file).fill(before, page, page + bytes), { flag: "r+" });
+    await expect(checkIntegrity(open(file))).rejects.toThrow("entries in index names");
+  });
+
+  it.each(["comparedState", "snapshot"] as const)("holds no transaction between the ranges of a %s", async (method) => {
+    const directory = temporaryDirectory();
+    create(SCHEMAS[0] as string, directory);
+    const inTransaction: unknown[] = [];
+    function connect(path: string) {
+      const db = openDatabase(path);
+      const prepare = db.prepare.bind(db);
+      db.prepare = (sql) => {
+        if (sql.includes("NOT EXISTS (")) inTransaction.push(Object(db).inTransaction ?? Object(db).isTransaction);
+        return prepare(sql);
+      };
+      return db;
+    }
+    const machine = defineDurableMachine({ name: "users", ...sqliteStore(connect), commands: {} });
+    const store = await machine.openStore({ id: 1, directory: async () => directory, slicer: TIME_SLICER });
+    onTestFinished(async () => store.close?.());
+    for await (const _ of store[method]?.(() => undefined) ?? []);
+    expect(inTransaction).toEqual([false]);
   });
 
   it.each([
