@@ -49,6 +49,8 @@ export class Overrides {
   /** Whether the driver stores a function's whole result as an integer, as Bun does. */
   #lacksReals = false;
   #hasJulianDay = false;
+  /** The functions that the application has not overridden. */
+  #builtIn: ReadonlySet<string> | undefined;
   /** Whether the running handler has read the clock or the time zone through a date function. */
   #hasRead = false;
   /** The real time of the running statement, which must not change between its rows. */
@@ -92,7 +94,9 @@ export class Overrides {
    * @returns those that do not follow the pin
    */
   install(raw: Queryable): Gap | undefined {
-    const builtIn = new Set(selectRows<{ name: string }>(raw, ["name"], BUILT_IN).map(({ name }) => name));
+    // `simulate` may install them a second time, with its surroundings.
+    this.#builtIn ??= new Set(selectRows<{ name: string }>(raw, ["name"], BUILT_IN).map(({ name }) => name));
+    const builtIn = this.#builtIn;
     const gapOf = (names: Iterable<string>, reason: string) => {
       const functions = [...names].filter((name) => builtIn.has(name));
       return functions.length === 0 ? undefined : { functions, reason };
