@@ -4,6 +4,7 @@
  * default, a view or a trigger counts only for the statements that use it.
  */
 
+import { misuseError } from "../../engine-errors.js";
 import { isStoreFailure } from "../../store-errors.js";
 import { type Queryable, type Statement, selectValue, valuesOf } from "../driver.js";
 import { outline, tokensOf, withoutParameters } from "../sql-text.js";
@@ -63,7 +64,7 @@ export class UnpinnedCalls {
     const call = calls.find(({ isBound }) => !isBound || parameters.some(asksForClock));
     if (call === undefined) return;
     const shown = call.name.startsWith("current_") ? call.name.toUpperCase() : `${call.name}()`;
-    throw new TypeError(
+    throw misuseError(
       `${shown} in this statement, or in a default, a view or a trigger that it uses, would give each member another ` +
         `value, because ${this.gap.reason}. Pass context.now or context.uuid() as a parameter instead`,
     );
