@@ -35,7 +35,7 @@ type Accepting<All, Input> = { [Name in keyof All]: Input extends InputOf<All[Na
 export interface OutboxOptions<C, Q, Pending extends keyof Q, Done extends keyof C> {
   /** The query that gets `{ now, limit }`, and returns up to `limit` items that are due. Each has a unique `id`. */
   readonly pending: Pending & Accepting<Q, { now: number; limit: number }>;
-  /** Sends one item, and throws if that fails. A result that is not plain data is dropped, with a notice. */
+  /** Sends one item, and throws if that fails. It may return the response of `fetch` to have it checked. */
   readonly send: (
     item: ItemOf<Q[Pending]>,
     context: OutboxContext,

@@ -41,6 +41,9 @@ const PAUSES: Readonly<Record<RestState, { readonly first: number; readonly max:
 /** The failures in a row after which an item that is still listed counts as stuck, and not just as due again. */
 const STUCK_AFTER_FAILURES = 3;
 
+/** The statuses that prove a delivery even after a redirect, because no page answers with them. */
+const ACCEPTED = [201, 202, 204];
+
 interface SlotOwner {
   readonly settings: OutboxSettings;
   readonly ports: OutboxPorts;
@@ -152,9 +155,10 @@ export class Slot {
     } catch (error) {
       if (error instanceof OutcomeUnknownError) return false;
       const problem = "result" in outcome ? checkResult(outcome.result, error) : undefined;
-      if (problem !== undefined) {
+      if (problem !== undefined && "result" in outcome) {
         const text = `drops the result of item ${textOf(this.id)}, because send must return plain data, or nothing`;
-        this.outbox.report("outbox-stuck", "result", `${text}: ${problem}`);
+        // A response is returned only to be checked.
+        if (!isResponse(outcome.result)) this.outbox.report("outbox-stuck", "result", `${text}: ${problem}`);
         return this.#record(command, { result: undefined });
       }
       const hint = error instanceof DataError ? ". The command must return plain data, or nothing" : "";
@@ -180,11 +184,16 @@ export class Slot {
  * and for the login page to which a redirect has led. A repeated item is better than a lost one.
  */
 function checkResponse(result: unknown): unknown {
-  if (Object.prototype.toString.call(result) !== "[object Response]") return result;
-  const { ok, redirected, status } = result as Response;
-  if (ok && !redirected) return result;
-  const hint = redirected ? ", after a redirect, which may have led to a login page: give fetch the final URL" : "";
-  throw new Error(`send returned a response with status ${status}${hint}`);
+  if (!isResponse(result)) return result;
+  const { ok, redirected, status, url } = result;
+  if (redirected ? ACCEPTED.includes(status) : ok) return result;
+  const target = url.replace(/[?#].*/, "");
+  const hint = `, after a redirect to ${target}, which may be a login page: give fetch the final URL`;
+  throw new Error(`send returned a response with status ${status}${redirected ? hint : ""}`);
+}
+
+function isResponse(value: unknown): value is Response {
+  return Object.prototype.toString.call(value) === "[object Response]";
 }
 
 /**

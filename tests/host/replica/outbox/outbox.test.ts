@@ -101,8 +101,7 @@ describe("an outbox", () => {
   });
 
   it.each([
-    ["a response", new Response(), {}],
-    ["a response that the schema refuses", new Response(), { sent: v.looseObject({ result: v.undefined() }) }],
+    ["a URL that the schema refuses", new URL("x:"), { sent: v.looseObject({ result: v.undefined() }) }],
     ["an object with a method", { close() {} }, {}],
     ["too much", new Uint8Array(20_000_000), {}],
   ])("drops the result if send returns %s, and names the remedy", async (_, result, inputs) => {
@@ -114,6 +113,15 @@ describe("an outbox", () => {
     await post([1, 2], 1000);
     expect([sent, recorded, await metric("stuck")]).toEqual([[1, 2], range(2).map((id) => ["sent", { id }]), 0]);
     expect(cluster.notices).toEqual([expect.stringContaining("must return plain data, or nothing")]);
+  });
+
+  it.each([
+    ["200", new Response("ok")],
+    ["202, after a redirect", redirected(202)],
+  ])("completes an item without a notice if send returns a response of status %s", async (_, response) => {
+    const { cluster, post, recorded } = await setUp(() => response);
+    await post([1]);
+    expect([recorded, cluster.notices]).toEqual([[["sent", { id: 1 }]], []]);
   });
 
   it.each([
