@@ -50,7 +50,8 @@ export function sayFailure(error: unknown, asJson: boolean, explain = (message: 
 export function guardOutput(): void {
   let hasFailed = false;
   // Windows reports a full disk as an error, and under Wine, fstat fails for a redirected output.
-  if (process.platform !== "win32" && fstatSync(process.stdout.fd).isFile())
+  // Without `bigint`, the result for a pipe stays in a buffer of Node 20, which then stops resolving symbolic links.
+  if (process.platform !== "win32" && fstatSync(process.stdout.fd, { bigint: true }).isFile())
     results = new Writable({ write: writeWhole });
   process.stderr.on("error", () => undefined);
   results.on("error", (error) => {

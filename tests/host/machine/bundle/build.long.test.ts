@@ -1,12 +1,13 @@
 /** `metalraft bundle`. */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, execSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { readBundle, writeBundle } from "../../../../host/machine/bundle/format.js";
 import { snippet } from "../../../e2e/guide/snippets.js";
 import { ROOT } from "../../../support/processes/example.js";
+import { MAIN } from "../../../support/processes/harness.js";
 import { listSource, Project } from "./project.js";
 
 const APPLICATION = {
@@ -246,4 +247,15 @@ it.each([
       ...["DB_KEY", "db_key", "NODE_ENV", "src/machine.ts"].flatMap((name) => ["--allow", name]),
     ),
   ).toMatchObject({ code: 0, stderr: "" });
+});
+
+it("builds with piped output and an esbuild that is a symbolic link, as under pnpm", () => {
+  const project = new Project().write({
+    "src/machine.ts": listSource("1"),
+    "store/node_modules/esbuild/index.js": 'module.exports = require("beside");',
+    "store/node_modules/beside/index.js": `module.exports = require(${JSON.stringify(join(ROOT, "node_modules/esbuild"))});`,
+  });
+  symlinkSync(project.path("store/node_modules/esbuild"), project.path("node_modules/esbuild"));
+  const line = `"${process.execPath}" "${MAIN}" bundle src/machine.ts --out out 2>&1 | cat`;
+  expect(execSync(line, { cwd: project.directory, encoding: "utf8" })).toContain('of machine "list"');
 });
