@@ -13,6 +13,14 @@ export const SHARED_CONTEXT: system.AsyncContext = { runInAsyncScope: (code) => 
 
 export const captureContext: typeof system.captureContext = () => SHARED_CONTEXT;
 
+/** Without Node's modules, nothing follows an `await`. */
+export const createAsyncSlot: typeof system.createAsyncSlot = () => ({
+  run: (_, code) => code(),
+  getStore: () => undefined,
+});
+
+export const hasNamedProperty: typeof system.hasNamedProperty = (bytes) => Object.values(bytes).length > bytes.length;
+
 export const byteLength: typeof system.byteLength = (data) =>
   typeof data === "string" ? new TextEncoder().encode(data).length : data.length;
 

@@ -1,9 +1,10 @@
 /** The functions of Node that the portable parts of the library use. package.json has bundles for browsers take portable-system.ts in place of this file. */
 
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { totalmem } from "node:os";
+import { isDeepStrictEqual } from "node:util";
 import { getHeapStatistics } from "node:v8";
 import { runInThisContext } from "node:vm";
 
@@ -52,9 +53,24 @@ export const SHARED_CONTEXT: AsyncContext =
     ? IMPORT_CONTEXT
     : { runInAsyncScope: (code) => IMPORT_CONTEXT.runInAsyncScope(captureContext).runInAsyncScope(code) };
 
+/** A value that a function and its continuations see, and no other code. */
+export interface AsyncSlot<Value> {
+  run<Result>(value: Value, code: () => Result): Result;
+  getStore(): Value | undefined;
+}
+
+export function createAsyncSlot<Value>(): AsyncSlot<Value> {
+  return new AsyncLocalStorage();
+}
+
 /** The length of bytes, or of a text in UTF-8. */
 export function byteLength(data: Uint8Array | string): number {
   return Buffer.byteLength(data);
+}
+
+/** Whether bytes have an enumerable property besides their elements. A second view of them has none. */
+export function hasNamedProperty(bytes: Uint8Array): boolean {
+  return !isDeepStrictEqual(bytes, bytes.subarray());
 }
 
 /** The memory that this process may use: the limit of its container, or the computer's memory. */

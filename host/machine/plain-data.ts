@@ -1,5 +1,7 @@
 /** Decides what counts as plain data: the values that are the same after they have been encoded and decoded. */
 
+import { hasNamedProperty } from "../base/system.js";
+
 const PLAIN = "objects, arrays, Map, Set, Date, Uint8Array, strings, numbers, bigint, booleans, null and undefined";
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 /** How many steps an error shows at the start and at the end of a long path. */
@@ -210,13 +212,25 @@ function isScalar(value: unknown): boolean {
 function checkBehaviour(value: object, kind: DataKind): string | undefined {
   if (kind === "Uint8Array" && value.constructor.name === "Buffer")
     return "a Buffer, which would return as a Uint8Array";
-  if (kind !== "Object") return undefined;
+  if (kind !== "Object")
+    return hasExtraProperty(value, kind) ? `${withArticle(kind)} with an extra property` : undefined;
   for (const key of Object.getOwnPropertyNames(value)) {
     const property = Object.getOwnPropertyDescriptor(value, key);
     if (property?.writable === undefined) return `an object with a getter or setter for ${key}`;
     if (property.enumerable !== true) return `an object with the hidden property ${key}`;
   }
   return undefined;
+}
+
+/** Finds the properties that {@link checkKeys} overlooks, without making a string of each index. */
+function hasExtraProperty(value: object, kind: DataKind): boolean {
+  if (Object.getOwnPropertySymbols(value).length > 0) return true;
+  if (kind === "Uint8Array") return hasNamedProperty(value as Uint8Array);
+  return Array.isArray(value) && value.length > VALUES_PER_STEP && Object.values(value).length > value.length;
+}
+
+function withArticle(kind: DataKind): string {
+  return `${kind === "Array" ? "an" : "a"} ${kind}`;
 }
 
 /** Refuses keys that would not be encoded. A long array's keys are not listed, as that would block the process. */
@@ -226,7 +240,7 @@ function checkKeys(value: object, kind: DataKind): string | undefined {
   const length = Array.isArray(value) ? value.length : 0;
   if (kind === "Uint8Array" || length > VALUES_PER_STEP) return undefined;
   const key = Object.keys(value)[length];
-  return key === undefined ? undefined : `${kind === "Array" ? "an" : "a"} ${kind} with the extra property ${key}`;
+  return key === undefined ? undefined : `${withArticle(kind)} with the extra property ${key}`;
 }
 
 function pathOf(levels: readonly Level[]): string {
