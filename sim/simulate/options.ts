@@ -1,6 +1,7 @@
 /** Checks the options of `simulate`. */
 
 import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
+import { findUnpinnedCommand } from "../../host/machine/command-text.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../host/machine/machine.js";
 import { checkKeySettings } from "../../host/replica/start/start.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
@@ -115,7 +116,8 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
       .map((kind) => ({ kind, name })),
   );
   // A program without invariants may test only what a leader does outside the state.
-  const coverage = openGoals(Object.keys(options.sometimes ?? {}), sources, machine, !!program && !options.invariants);
+  const goals = openGoals(Object.keys(options.sometimes ?? {}), sources, machine, !!program && !options.invariants);
+  const coverage = { ...goals, startRefusal: options.bundle === undefined ? findUnpinnedCommand(machine) : undefined };
   if (previous !== undefined) noteDroppedFields(coverage, machine, previous);
   return {
     machine,

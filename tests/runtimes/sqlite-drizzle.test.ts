@@ -59,7 +59,7 @@ it("three processes gain a column one by one, after three mistakes have been sto
   const gap = expect.stringContaining("leaves out the column lots.reserve");
   expect(await inspect()).toMatchObject({ code: 1, stderr: gap });
   const restoreStrict = cluster.edit("machine.mjs", "strict: true,", "");
-  expect(await inspect()).toMatchObject({ code: 0, stderr: gap });
+  expect(await inspect()).toMatchObject({ code: 1, stderr: gap });
   restoreStrict();
   await roll(3, 2, 1);
   const hasFailed = () => /migration-failed.*lots.reserve/.test(cluster.log(1, 2, 3)) || undefined;

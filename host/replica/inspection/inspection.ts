@@ -119,10 +119,8 @@ export async function rehearse(
   }
   let span: VersionSpan | undefined;
   let migrated: Columns | undefined;
-  let isPending = false;
   await Replay.run(replaying, base, until, async (replay) => {
     span = { version: replay.version, first: Math.max(base, replay.activatedAt), last: until };
-    isPending = replay.bundle !== undefined && replay.bundle !== machine.bundle;
     markSkipped(base, until);
     if (isStateChanged && options.backup !== undefined)
       throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
@@ -153,7 +151,7 @@ export async function rehearse(
   const real = await readStoredSchema(replaying, span).catch(() => undefined);
   const refusal = checkMigrations(machine.migrations, real?.migrations);
   if (refusal !== undefined) return Object.assign(found, { failure: refusal, ...NO_RESULT });
-  const gap = real && schemas.checkRunning(span.version, real.columns, isPending);
+  const gap = real && schemas.checkRunning(span.version, real.columns);
   if (gap === undefined) return found;
   if (gap.isForbidden || span.version < machine.version) found.missing = gap.message;
   else found.warnings.push(gap.message);

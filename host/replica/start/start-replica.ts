@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path";
 import { sleep } from "../../base/runtime.js";
+import { findUnpinnedCommand } from "../../machine/command-text.js";
 import type { Machine } from "../../machine/machine.js";
 import { openBackup, writeBackup } from "../../member/backup-file.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
@@ -46,6 +47,7 @@ export function startReplica<State, C, Q, Caller = unknown>(
     writeBackup,
     prepareRestore,
     prepareBundle,
+    findUnpinnedCommand,
     startIn,
     openWatchdog,
     locate: resolve,

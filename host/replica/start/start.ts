@@ -14,6 +14,7 @@ import { describeError } from "../../base/fs-errors.js";
 import { SHARED_CONTEXT } from "../../base/system.js";
 import { expectKnownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
+import { Pin } from "../../machine/pin.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { PROCESS_RUNTIME, secureRandom } from "../../member/runtime.js";
 import { OtherMembersError } from "../../node/owner.js";
@@ -45,7 +46,6 @@ import type { OpenBundles } from "../state/bundles.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
-import { isDeploying } from "../upgrades/bundle-guard.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { describeMissingDigest } from "../upgrades/state-checks.js";
 import { notAloneError } from "./lone-start.js";
@@ -149,6 +149,8 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   /** Checks a bundle, before anything is written. */
   prepareBundle?(directory: string, machine: Machine): Promise<OpenBundles>;
+  /** Says why a machine needs a bundle. A platform without bundles does without the parser that this takes. */
+  findUnpinnedCommand?(machine: Machine): string | undefined;
   openWatchdog?(limitMs: number, directory: string | undefined): ReplicaParts["watchdog"];
   connect(request: ConnectionRequest): Promise<Connection>;
 }
@@ -200,6 +202,11 @@ export async function startOn(platform: Platform, machine: Machine, given: Repli
   const { data, development = false, id = 1, join } = options;
   const members = membersOf(id, options);
   if (development && (members.length > 1 || join !== undefined)) throw notAloneError();
+  const isRepeated = data !== undefined || members.length > 1 || (join ?? options.address) !== undefined;
+  // In development, the bundle does not run, but it shows that one will in production.
+  const unpinned =
+    (isRepeated || development) && options.bundle === undefined && platform.findUnpinnedCommand?.(machine);
+  if (unpinned) throw new TypeError(unpinned);
   const waitsForDisk = data !== undefined && members.length === 1;
   await checkTimers(waitsForDisk ? [...TICK_TIMERS, "setTimeout"] : TICK_TIMERS);
   // The replica outlives a request that starts it.
@@ -238,7 +245,8 @@ async function assemble(
     release(new TypeError(describeMissingDigest(machine)));
   if (bundles !== undefined && mayFound)
     await watchInitial(machine, watching, () => tryInitial(machine, directory)).catch(release);
-  const versions = isDeploying(machine, bundles, parts.record.facts) ? "deployed" : "strict";
+  // A new cluster gets its schema from `initial`, which the program may expect to run only once.
+  const versions = mayFound ? "strict" : "guarded";
   const schemas = await watchInitial(machine, watching, () => ExpectedSchemas.read(machine, directory, versions));
   const request = { machine, id, members, options, record: parts.record, events };
   const connect = async () => connectInProcess(request) ?? platform.connect(request);
@@ -279,11 +287,22 @@ function readSkipValues(): string[] {
 
 /** Tries a bundle's `initial` first. The log names the founding bundle, so a correction would come too late. */
 async function tryInitial(machine: Machine, directory: () => Promise<string | undefined>): Promise<void> {
+  const { isEarlierBundle = false, withPin = (_, call) => call() } = machine;
+  const pin = new Pin("", { index: 0, seedLow: 0, seedHigh: 0, time: Date.now() }, "initial", !isEarlierBundle);
   try {
-    await machine.initialColumns?.(directory);
+    await withPin(pin, () => {
+      if (machine.isDurable !== true) return machine.initial?.(undefined);
+      // The pin holds for `initial`, but not for `open`.
+      pin.isInUse = false;
+      return machine.initialColumns?.(directory, () => {
+        pin.isInUse = true;
+      });
+    });
   } catch (cause) {
     const hint = "Correct it, or add the files that it reads with --include, and build the bundle again";
     throw new Error(`initial() of bundle ${machine.bundle} fails: ${describeError(cause)}. ${hint}`, { cause });
+  } finally {
+    pin.isInUse = false;
   }
 }
 

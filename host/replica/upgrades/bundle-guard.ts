@@ -57,11 +57,6 @@ export async function noteBundle({ bundle }: Machine, parts: ReplicaParts): Prom
   return { ...kept, standIn };
 }
 
-/** Whether a member starts with another bundle than one that was in use when it last ran. */
-export function isDeploying({ bundle }: Machine, kept: KeptBundles | undefined, { bundles }: Facts): boolean {
-  return kept?.digests.some((each) => each !== bundle && bundles?.neededUntil?.[each] === undefined) === true;
-}
-
 export class BundleGuard {
   /** The last check of this member's bundle: the release that was active then, and the reason for any refusal. */
   #checked: { readonly release: string; readonly refusal: string | undefined } | undefined;

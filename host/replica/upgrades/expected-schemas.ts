@@ -11,7 +11,7 @@ const MAX_NAMED = 5;
 export interface SchemaGap {
   /** Names the missing tables and columns, and the remedy. */
   readonly message: string;
-  /** Whether `strict` or a deployment forbids the gap. Otherwise it is only reported, because the commands may never touch it. */
+  /** Whether the gap is refused. One in a table of `strict.except`, or of a migrator, is only reported. */
   readonly isForbidden: boolean;
 }
 
@@ -25,18 +25,18 @@ export class ExpectedSchemas {
   /**
    * Runs `initial` in a scratch database. Call this before the real store is opened: a program may keep its latest connection in a variable.
    * @param directory gives a writable directory
-   * @param versions a member reads only the strict ones, because the `initial` of any other may have effects, or keep
-   * its connection. That of a bundle has run in its build, so a member also reads a bundle that awaits its activation
+   * @param versions "guarded" adds to the strict ones those that can forget a migration, which a list of `migrations`
+   * cannot
    */
   static async read(
     newest: Machine,
     directory: () => Promise<string | undefined>,
-    versions: "strict" | "deployed" | "all" = "strict",
+    versions: "strict" | "guarded" | "all" = "strict",
   ): Promise<ExpectedSchemas> {
     const schemas = new ExpectedSchemas(newest);
     for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
       const { strict = newest.strict, version } = each;
-      const isWanted = versions === "all" || (versions === "deployed" && each === newest && schemas.#guardsBundle);
+      const isWanted = versions === "all" || (versions === "guarded" && newest.migrations === undefined);
       if (strict === undefined && !isWanted) continue;
       try {
         const columns = await each.initialColumns?.(directory);
@@ -50,25 +50,17 @@ export class ExpectedSchemas {
     return schemas;
   }
 
-  /** Whether a gap holds up the activation even without `strict`. A list of `migrations` cannot forget one. */
-  get #guardsBundle(): boolean {
-    return this.newest.bundle !== undefined && this.newest.migrations === undefined;
-  }
-
   has(version: number): boolean {
     return this.#versions.has(version);
   }
 
-  /**
-   * Finds what a version expects that the `real` database on which it runs lacks.
-   * @param isPending whether its code has yet to be activated
-   */
-  checkRunning(version: number, real: Columns, isPending = false): SchemaGap | undefined {
-    return this.#check(version, real, isPending, (names) =>
+  /** Finds what a version expects that the `real` database on which it runs lacks. */
+  checkRunning(version: number, real: Columns): SchemaGap | undefined {
+    return this.#check(version, real, (names) =>
       version < this.newest.version
         ? describeWrongPrevious(`initial() of previous (version ${version}) makes`, names)
         : `initial() of version ${version} makes ${names}, which the database lacks. initial() runs only for a new cluster: change the ` +
-          `schema with a higher version and migrate`,
+          "schema with a higher version and migrate, or list a table that may be incomplete in strict.except",
     );
   }
 
@@ -77,21 +69,15 @@ export class ExpectedSchemas {
     return this.#check(
       version,
       real,
-      true,
       (names) => `the migration leaves out ${names}, which initial() of version ${version} makes`,
     );
   }
 
-  #check(
-    version: number,
-    real: Columns,
-    isPending: boolean,
-    describe: (names: string) => string,
-  ): SchemaGap | undefined {
+  #check(version: number, real: Columns, describe: (names: string) => string): SchemaGap | undefined {
     const { columns, strict } = this.#versions.get(version) ?? {};
     const missing = columns === undefined ? [] : findMissing(columns, real);
     if (missing.length === 0) return undefined;
-    const except = strict?.except ?? (isPending && this.#guardsBundle ? MIGRATORS_TABLES : undefined);
+    const except = strict?.except ?? (this.newest.migrations === undefined ? MIGRATORS_TABLES : undefined);
     const isForbidden = except !== undefined && missing.some(({ table }) => !except.includes(table.toLowerCase()));
     return { isForbidden, message: describe(nameMissing(missing)) };
   }

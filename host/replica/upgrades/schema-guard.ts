@@ -1,8 +1,6 @@
 /**
- * Compares a strict member's SQLite database with the schema that its code expects. If a table or column is missing after a rehearsed
+ * Compares a member's SQLite database with the schema that its code expects. If a table or column is missing after a rehearsed
  * migration, the rehearsal fails. If it is missing while the version runs, the member is not ready. Tables in `strict.except` only cause a notice.
- *
- * Without `strict`, a gap only keeps a bundle from being activated.
  *
  * For a state in memory, the fields of `initial` stand in for a schema (state-checks.ts).
  *
@@ -99,7 +97,7 @@ export class SchemaGuard {
     await queue.exclusively(async () => {
       real = await readColumns(store);
     });
-    const gap = real && this.expected.checkRunning(machine.version, real, true);
+    const gap = real && this.expected.checkRunning(machine.version, real);
     return gap?.isForbidden === true ? gap.message : undefined;
   }
 

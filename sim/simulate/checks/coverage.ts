@@ -20,6 +20,8 @@ export interface Coverage {
   readonly refusals: Map<string, string>;
   /** The parts of the inputs, by call and for {@link CALLER}, where all values come from the schema. */
   readonly parts: Map<string, InputPart>;
+  /** Why a real member would refuse to start. It is reported last, because a failing run explains more. */
+  readonly startRefusal?: string | undefined;
   /** Whether no handler has run yet. */
   lacksCalls: boolean;
   /** A solo search with fewer commands than this was far too short. */
@@ -88,6 +90,7 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
     tags: common("tags"),
     refusals: new Map([...one.refusals, ...other.refusals]),
     parts: mergeParts(one.parts, other.parts),
+    startRefusal: one.startRefusal,
     lacksCalls: one.lacksCalls && other.lacksCalls,
     minSoloCommands: Math.max(one.minSoloCommands, other.minSoloCommands),
     reads: new Map([...one.reads, ...other.reads]),
@@ -95,7 +98,9 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   };
 }
 
-export function checkCoverage({ calls, lacksCalls, refusals, sometimes, unmet }: Coverage): Finding | undefined {
+export function checkCoverage(coverage: Coverage): Finding | undefined {
+  const { calls, lacksCalls, refusals, sometimes, startRefusal, unmet } = coverage;
+  if (startRefusal !== undefined) return { rule: "members start", text: `no member would start: ${startRefusal}.` };
   const refused = [...unmet].flatMap(([name, reason]) => {
     const subject = name === CALLER ? name : `"${name}"`;
     return reason === ""

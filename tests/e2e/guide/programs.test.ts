@@ -17,13 +17,16 @@ const RAW_BANK = `import { transfer } from "./node_modules/metalraft/docs/exampl
 
 test("embedding.md: a durable cluster", async () => {
   const [counter = ""] = snippet("embedding", 'name: "counter"').split("const replica");
+  const reader = new Reader();
+  reader.write("counter.mjs", `${counter} export { counter };`);
+  await reader.type(snippet("embedding", "metalraft bundle").trim());
   const rest = `
-    const start = (id) => startReplica(counter, { id, data: "data/" + id, members, secret });
+    const start = (id) => startReplica(counter, { id, data: "data/" + id, bundle: "dist/machine", members, secret });
     const [second, third] = await Promise.all([start(2), start(3)]);
     await replica.commands.add(5);
     console.log(await second.queries.count());
     await Promise.all([replica.stop(), second.stop(), third.stop()]);`;
-  expect(await new Reader().run(SECRET, counter, snippet("embedding", "10.0.0.3:7001"), rest)).toMatch(/^5$/m);
+  expect(await reader.run(SECRET, snippet("embedding", "10.0.0.3:7001"), rest)).toMatch(/^5$/m);
 });
 
 test("embedding.md: commands, queries, joining and leaving", async () => {

@@ -139,7 +139,8 @@ const tagged = (tag) =>
   });
 await assert.rejects(simulate(tagged("room")), /"note" changes the result of query "rooms".*1 command, 1 query/s);
 await simulate(tagged("rooms"), { runs: 1, members: 1, faults: "none" });
-const visiting = notes((db) => void db.prepare("INSERT INTO visits VALUES (?)").run(Date.now()), {
+const clock = () => Date.now();
+const visiting = notes((db) => void db.prepare("INSERT INTO visits VALUES (?)").run(clock()), {
   strict: { except: ["visits"] },
 });
 await simulate(visiting, { ...options, faults: "none" });

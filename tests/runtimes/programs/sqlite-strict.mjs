@@ -178,13 +178,13 @@ test("Kysely's table of migrations differs, and raises no alarm", { skip: !drive
     assert.ok(expected.length > 0 && expected.every((title) => titles.includes(title)));
 });
 
-test("an incomplete migration fails under strict, except in the tables that it excepts", async () => {
+test("an incomplete migration fails, except in the tables that strict excepts", async () => {
   const previous = define(NARROW);
   const migrate = script("CREATE TABLE bids (amount)");
   for (const [more, version, expected] of [
     [{ strict: true, migrate }, 1, /migration-failed: .*leaves out the column lots.reserve, which/],
     [{ strict: true }, 1, /migration-failed: .*leaves out the column lots.reserve, the table bids/],
-    [{ migrate }, 2, /^activated/],
+    [{ migrate }, 1, /migration-failed: .*leaves out the column lots.reserve, which/],
     [{ strict: { except: ["lots"] }, migrate }, 2, /^schema-differs: .*leaves out/],
   ]) {
     const data = mkdtempSync("data-");
@@ -200,38 +200,31 @@ test("an incomplete migration fails under strict, except in the tables that it e
   }
 });
 
-test("an edited initial gives a notice, and a strict member is not ready until the database fits", async () => {
+test("after an edit of initial, a member is not ready until the database fits", async () => {
   const data = mkdtempSync("data-");
   await restart(define(NARROW), data);
-  const lenient = await restart(define(WIDE), data);
-  await assert.rejects(lenient.queries.exec("SELECT reserve FROM lots"));
-  await until(() => lenient.isReady);
-  assert.match(told(), /schema-differs: .*"reserve", which the database lacks/);
-  const strict = await restart(define(WIDE, { strict: true }), data);
-  await until(() => assert.equal(strict.isReady, false) ?? strict.unreadyReason.includes("lots.reserve"));
-  await strict.commands.exec(WIDEN);
-  await until(() => strict.isReady);
+  const edited = await restart(define(WIDE), data);
+  await until(() => assert.equal(edited.isReady, false) ?? edited.unreadyReason.includes("lots.reserve"));
+  await edited.commands.exec(WIDEN);
+  await until(() => edited.isReady);
+  await assert.rejects(edited.queries.exec("SELECT typo FROM lots"));
+  assert.match(told(), /schema-differs: .*"typo", which the database lacks/);
   assert.ok(!readdirSync(`${data}/machine`).includes("scratch"));
   await restart(define("typo", { strict: true }), data);
   assert.match(told(), /strict cannot check the schema of version 1.*typo/);
 });
 
-test("without strict, initial runs once, and may keep its connection", async () => {
+test("without strict, a new replica runs initial once, and a program may keep its latest connection", async () => {
   const data = mkdtempSync("data-");
   let runs = 0;
-  for (const rowid of [1, 2, 3]) {
-    let kept;
-    const first = (db) => (kept ??= db);
-    const initial = (db) => {
-      runs++;
-      first(db).exec(NARROW);
-    };
-    const add = (db) => first(db).prepare("INSERT INTO lots VALUES ('vase')").run().lastInsertRowid;
-    const parts = { initial, commands: { add } };
-    const upgrade = rowid === 3 && { version: 2, previous: define(NARROW, parts) };
-    const { commands } = await restart(define(NARROW, { ...parts, ...upgrade }), data);
-    assert.deepEqual([await commands.add(), runs], [rowid, 1]);
-  }
+  let kept;
+  const machine = define(NARROW, {
+    ...sqliteStore((file) => (kept = new Database(file))),
+    initial: () => exec(kept, `${NARROW} -- ${++runs}`),
+    commands: { add: () => kept.prepare("INSERT INTO lots VALUES ('vase')").run().lastInsertRowid },
+  });
+  for (const count of [1, 2])
+    assert.deepEqual([await (await restart(machine, data)).commands.add(), runs], [count, count]);
 });
 
 test("without strict, previous stops being ready when a call misses a column that the migration adds", async () => {
@@ -245,7 +238,7 @@ test("without strict, previous stops being ready when a call misses a column tha
   };
   const queries = { exec, wrapped };
   for (const name of Object.keys(queries)) {
-    const previous = define(WIDE, { queries });
+    const previous = define(NARROW, { queries });
     const replica = await start(define(WIDE, { version: 2, queries, previous, migrate: script(WIDEN) }), 1);
     await assert.rejects(replica.queries.exec("SELECT typo FROM lots"));
     await until(() => replica.isReady);

@@ -17,6 +17,11 @@ export interface RunOptions {
 export type Subject = (options?: RunOptions) => Promise<SimulationSummary>;
 
 const NAMES = ["treasury", "ada", "bob"];
+// A correct machine shares its commands' text with its faulty twins, so that text must not have these calls.
+const clock = () => Date.now();
+const today = () => new Date();
+const draw = () => Math.random();
+const newId = () => randomUUID();
 const sum = (values: Iterable<number>) => [...values].reduce((one, other) => one + other, 0);
 
 export function bank(
@@ -34,7 +39,7 @@ export function bank(
         accounts.set(from, source - amount);
         if (amount > 450) throw new RangeError("above the limit");
         accounts.set(to, (bug === "self-transfer" ? before : (accounts.get(to) ?? 0)) + amount);
-        return { ok: true, at: bug === "date in result" ? new Date() : new Date(context.now) };
+        return { ok: true, at: bug === "date in result" ? today() : new Date(context.now) };
       },
     },
     queries: {
@@ -74,14 +79,14 @@ export function queue(
     initial: () => ({ jobs: [] as Job[], lastId: 0 }),
     commands: {
       push(state) {
-        const id = bug === "module counter" ? ++lastId : bug === "uuid" ? randomUUID() : ++state.lastId;
+        const id = bug === "module counter" ? ++lastId : bug === "uuid" ? newId() : ++state.lastId;
         state.jobs.push({ id, status: WAITING });
       },
       claim({ jobs }, _: undefined, context) {
         const job = jobs.find(({ status }) => (bug === "identity" ? status === WAITING : status.name === WAITING.name));
         if (job === undefined) return null;
         job.status = bug === "class instance" ? new Claimed() : { name: "claimed" };
-        job.token = bug === "random token" ? Math.random() : context.random();
+        job.token = bug === "random token" ? draw() : context.random();
         return job.id;
       },
       purge(state) {
@@ -106,9 +111,9 @@ export function locks(bug?: "wall clock" | "expiry forgets" | "rare jitter" | "q
     commands: {
       acquire(state, { name, owner }: { name: string; owner: string }, context) {
         const lock = state.locks.get(name);
-        if (lock !== undefined && lock.until > (bug === "wall clock" ? Date.now() : context.now)) return false;
+        if (lock !== undefined && lock.until > (bug === "wall clock" ? clock() : context.now)) return false;
         if (lock === undefined || bug === "expiry forgets") state.held++;
-        const jitter = bug === "rare jitter" && context.random() < 0.03 ? Math.floor(Math.random() * 2) : 0;
+        const jitter = bug === "rare jitter" && context.random() < 0.03 ? Math.floor(draw() * 2) : 0;
         state.locks.set(name, { owner, until: context.now + TTL + jitter });
         return true;
       },
@@ -190,7 +195,7 @@ export function ledger(
     commands: {
       deposit({ data, file }, amount: number) {
         data.balance += amount;
-        if (bug === "hidden time") data.changed = Date.now();
+        if (bug === "hidden time") data.changed = clock();
         if (bug === "writes before its index") writeFileSync(file, JSON.stringify(data));
       },
     },

@@ -153,3 +153,9 @@ it("fails the command on a replica, and reports it as a bug", async () => {
   await expect(replica.commands["randomInt(6)"]?.()).rejects.toThrow("randomInt() would give");
   expect(notices).toContain("command-failed");
 });
+
+it("founds no cluster with a bundle whose initial draws", async () => {
+  const source = listSource("1").replace("items: []", "items: [crypto.getRandomValues(new Uint8Array(1))]");
+  const built = await new Project().write({ "src/machine.ts": source }).buildQuickly();
+  await expect(startReplica(built.machine, { bundle: built.bundle })).rejects.toThrow(/initial\(\).*getRandomValues/);
+});

@@ -44,3 +44,29 @@ it.skipIf(WITHOUT_SQLITE[0]).each([
   const migrate = 'version: 2, migrate: (db) => void db.exec("ALTER TABLE accounts ADD held DEFAULT 1")';
   expect(await run("d", source(columns, migrate))).toBe(4);
 });
+
+it.skipIf(WITHOUT_SQLITE[0]).each([
+  ["the same version", "", true],
+  ["the same version", "", false],
+  ["a higher version", "version: 2, migrate() {}", true],
+  ["a higher version", "version: 2, migrate() {}", false],
+])("a restore with %s and a forgotten column is refused (%#)", async (_, more, hasBundle) => {
+  const project = new Project();
+  const start = async (name: string, text: string, restore?: string) => {
+    const { bundle, machine } = await project.write({ "src/machine.ts": text }).buildQuickly(name);
+    const replica = await startReplica(machine, {
+      ...(hasBundle && { bundle }),
+      ...(restore && { restore }),
+      data: project.path(`data-${name}`),
+      onNotice() {},
+    });
+    onTestFinished(() => replica.stop());
+    return replica;
+  };
+  const first = await start("a", source("balance DEFAULT 5"));
+  await first.commands["free"]?.();
+  await first.backup(project.path("backup"));
+  const text = source("balance DEFAULT 5, held DEFAULT 1", more);
+  const second = await start("b", text, project.path("backup")).catch((error) => ({ unreadyReason: String(error) }));
+  await expect.poll(() => second.unreadyReason, { timeout: 30_000 }).toContain("the column accounts.held");
+});

@@ -1,0 +1,78 @@
+/**
+ * Finds the commands whose own text reads the clock or draws random values. Without a bundle, nothing makes those equal
+ * on all members or in a replay, and a random id that a caller has got cannot be brought back later.
+ *
+ * Functions outside the command are not searched. So a harmless use, such as the time in a log line, can move there.
+ */
+
+import type { AnyNode } from "#included/javascript-parser";
+import { SyntaxTree } from "./bundle/syntax.js";
+import { ALWAYS_RANDOM } from "./bundle/unpinned.js";
+import type { Machine } from "./machine.js";
+
+/** The usual names of functions that make ids. A command's text does not show where they come from. */
+const ID_MAKERS = ["randomUUID", "nanoid", "ulid", "uuidv4", "uuidv7", "cuid"];
+const RANDOM_NAMES = [...ID_MAKERS, ...ALWAYS_RANDOM.filter((name) => /random|^generateKeyPair|Sync$/i.test(name))];
+
+/** Patterns for the qualified name of a call, each with what the command can use instead. */
+const READS: readonly (readonly [pattern: RegExp, instead: string])[] = [
+  [/^(new Date\(\)|Date\(\.*\)|Date\.now\(\))$/, "context.now"],
+  [
+    /(^|\.)(performance\.now|process\.(uptime|hrtime(\.bigint)?)|Temporal\.Now\.(instant|\w+ISO))\(\.*\)$/,
+    "context.now",
+  ],
+  [/^(new )?Intl\.DateTimeFormat\(\.*\)\.format(ToParts)?\(\)$/, "context.now"],
+  [/(^|\.)(dayjs|moment|DateTime\.now)\(\)$/, "context.now"],
+  [/^Math\.random\(\)$/, "context.random()"],
+  [new RegExp(`(^|\\.)(${RANDOM_NAMES.join("|")})\\(\\.*\\)$`), "context.uuid() or context.random()"],
+];
+/** Matches the calls that a bundle pins. It refuses the others. */
+const PINNED_IN_BUNDLES = /Date|Math|randomUUID|dayjs|moment|uuidv4/;
+
+/** Says why a machine must not run without a bundle; undefined if its commands' texts show no reason. */
+export function findUnpinnedCommand({ commands, name: machine }: Machine): string | undefined {
+  for (const [name, handler] of Object.entries(commands)) {
+    const tree = parseFunction(Function.prototype.toString.call(handler));
+    for (const call of tree === undefined ? [] : outsideCalls(tree)) {
+      const [, instead] = READS.find(([pattern]) => pattern.test(call)) ?? [];
+      if (instead === undefined) continue;
+      const bundle = PINNED_IN_BUNDLES.test(call) ? ", or build a bundle and give the option bundle" : "";
+      return (
+        `command "${name}" of machine "${machine}" calls ${call.replace(/^__\w+__\./, "")}, which gives another value on ` +
+        `each member and after a restart: use ${instead}${bundle}. If the value reaches neither the state nor the ` +
+        "result, as in a log line, move the call into a function outside the command"
+      );
+    }
+  }
+  return undefined;
+}
+
+/** Parses the text of a function or a method. That of a bound or a native function is no code. */
+function parseFunction(text: string): SyntaxTree | undefined {
+  for (const code of [`(${text})`, `({${text}})`]) {
+    try {
+      return new SyntaxTree(code);
+    } catch {
+      // The text is of the other kind.
+    }
+  }
+  return undefined;
+}
+
+/** The qualified names of the calls that leave a command. One that gets the command's context can draw from that. */
+function outsideCalls(tree: SyntaxTree): string[] {
+  const nodes = [...tree.nodes.keys()];
+  // The walk reaches the outermost function last.
+  const context = nodes.filter((node) => "params" in node).at(-1)?.params[2];
+  const names = (context ? tree.nodesIn(context) : []).flatMap((node) => ("name" in node ? node.name : []));
+  const usesContext = (argument: AnyNode) => {
+    const value = tree.resolve(argument);
+    const root = value.type === "MemberExpression" ? value.object : value;
+    return [argument, root].some((node) => node.type === "Identifier" && names.includes(node.name));
+  };
+  return nodes
+    .filter((node) => node.type === "CallExpression" || node.type === "NewExpression")
+    .filter((call) => !call.arguments.some(usesContext))
+    .map((call) => tree.nameOf(call))
+    .filter((name) => !name.startsWith("?"));
+}
