@@ -30,7 +30,7 @@ export const OUTBOX_MUTANTS: readonly HostMutant[] = [
     name: "outbox-trusts-a-redirect",
     rule: "An item is not sent if its send was redirected.",
     file: SLOT,
-    text: "ok && !redirected",
+    text: "redirected ? ACCEPTED.includes(status) : ok",
     instead: "ok",
     ...foundBy("after a redirect"),
   },

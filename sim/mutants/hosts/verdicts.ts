@@ -63,7 +63,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   ],
   "replica/upgrades/forgotten-migrations": [
     ["activates-a-forgotten-column", "A bundle with a new column needs a migration, also without strict.",
-      "host/replica/start/start.ts", '? "deployed" : "strict"', '? "strict" : "strict"'],
+      "host/replica/start/start.ts", '? "strict" : "guarded"', '? "strict" : "strict"'],
   ],
   "replica/upgrades/imported-database": [
     ["precedes-the-founding", "States are compared only after the founding.",
