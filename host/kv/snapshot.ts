@@ -24,7 +24,7 @@
 import { FieldWriter } from "../base/bytes.js";
 import { encodeAuthStore } from "./auth/format.js";
 import type { KeySpace } from "./key-space.js";
-import type { Pin, Position } from "./mvcc/key-history.js";
+import type { HistoryPin, Position } from "./mvcc/key-history.js";
 import type { Address } from "./mvcc/record-log.js";
 import { FIRST_REVISION } from "./mvcc/revisions.js";
 import { IDENTITY_VERSION } from "./request.js";
@@ -45,7 +45,7 @@ const PIECE_RECORDS = 128;
 const SPARE_BYTES = 4 << 10;
 
 /** Ends the pin of a snapshot that was abandoned unread, so that it does not keep history forever. */
-const unread = new FinalizationRegistry<Pin>((pin) => pin.end());
+const unread = new FinalizationRegistry<HistoryPin>((pin) => pin.end());
 
 /** The present state, in pieces that may be read later. */
 export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
@@ -65,7 +65,7 @@ export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
 function pinned(
   head: IteratorResult<Uint8Array>,
   rest: Generator<Uint8Array>,
-  pins: readonly Pin[],
+  pins: readonly HistoryPin[],
 ): IterableIterator<Uint8Array> {
   let first: IteratorResult<Uint8Array> | undefined = head;
   const end = () => {
@@ -90,7 +90,7 @@ export function oldest({ compacted }: Pick<KeySpace, "compacted">): number {
   return Math.max(FIRST_REVISION, compacted - 1);
 }
 
-function* plain(space: KeySpace, pin: Pin): Generator<Uint8Array> {
+function* plain(space: KeySpace, pin: HistoryPin): Generator<Uint8Array> {
   const { log, size } = space.history;
   const head = new FieldWriter();
   head.u8(PLAIN_FORMAT);
@@ -110,7 +110,7 @@ function formatOf(version: number): number {
   return version > 1 ? AUTH_FORMAT : REVISION_FORMAT;
 }
 
-function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Uint8Array> {
+function* withRevisions(space: KeySpace, pin: HistoryPin, leasesPin: HistoryPin): Generator<Uint8Array> {
   const { compacted, history, leases, clusterVersion, revision, authStore } = space;
   const latest = history.revision;
   const position = history.position(pin.revision + 1);

@@ -4,7 +4,7 @@
  */
 
 import type { Allocator } from "./allocator.js";
-import { KeyHistory, type Pin } from "./key-history.js";
+import { type HistoryPin, KeyHistory } from "./key-history.js";
 import type { Address } from "./record-log.js";
 import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
@@ -66,7 +66,7 @@ export class Table {
   }
 
   /** Keeps the present content for {@link steps}. */
-  pin(): Pin {
+  pin(): HistoryPin {
     return this.history.pin(this.history.revision);
   }
 
@@ -74,7 +74,7 @@ export class Table {
    * The records of a span in their order, some at a time. The addresses of a step are valid until the table changes.
    * @param pin selects the content to read; without a pin, each step reads the present content
    */
-  *steps(span: Span, pin?: Pin): Generator<readonly Address[], void> {
+  *steps(span: Span, pin?: HistoryPin): Generator<readonly Address[], void> {
     const { history } = this;
     for (let from: Uint8Array | undefined = span.from; from !== undefined; ) {
       const change = pin?.revision ?? history.revision;

@@ -4,7 +4,7 @@ import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { PendingTxn } from "../../kv/executor.js";
 import type { KeySpace } from "../../kv/key-space.js";
-import type { Pin } from "../../kv/mvcc/key-history.js";
+import type { HistoryPin } from "../../kv/mvcc/key-history.js";
 import type { RangeRead } from "../../kv/range-read.js";
 import type { TxnOperationResult, TxnResult } from "../../kv/types.js";
 import { memoryBusy } from "./limits.js";
@@ -52,7 +52,7 @@ export class RangeReader {
    * @param pin from {@link pinRanges}; it ends here
    * @throws {StoreError} if there is no memory for the result
    */
-  async complete(txn: PendingTxn, pin: Pin | undefined): Promise<TxnResult> {
+  async complete(txn: PendingTxn, pin: HistoryPin | undefined): Promise<TxnResult> {
     const memory = new Reservation(this.budget);
     let keys = 0;
     try {
@@ -72,7 +72,7 @@ export class RangeReader {
 }
 
 /** Pins the history that the unfinished ranges of a transaction need. Call it before the next entry is applied. */
-export function pinRanges({ history }: KeySpace, txn: PendingTxn): Pin | undefined {
+export function pinRanges({ history }: KeySpace, txn: PendingTxn): HistoryPin | undefined {
   let oldest: number | undefined;
   for (const { change, done } of rangesOf(txn)) if (!done) oldest = Math.min(oldest ?? change, change);
   return oldest === undefined ? undefined : history.pin(oldest);

@@ -2,7 +2,7 @@
 
 import { StoreError } from "../../../kv/errors.js";
 import type { StoreOutcome } from "../../../kv/executor.js";
-import type { Pin } from "../../../kv/mvcc/key-history.js";
+import type { HistoryPin } from "../../../kv/mvcc/key-history.js";
 import type { RequestId } from "../../../kv/request.js";
 import type { ServerRuntime } from "../../../port/runtime.js";
 import type { CallLimits } from "../backend.js";
@@ -12,7 +12,7 @@ export interface Applied {
   /** The store's revision after the request. */
   readonly revision: number;
   /** Keeps the history for the ranges of a transaction that are still to be read. The receiver must end it. */
-  readonly pin?: Pin | undefined;
+  readonly pin?: HistoryPin | undefined;
 }
 
 interface Waiting {
@@ -45,7 +45,7 @@ export class PendingRequests {
   }
 
   /** @param pin is called only if the client still waits: nobody else would end the pin */
-  respond({ number }: RequestId, outcome: StoreOutcome, revision: number, pin: () => Pin | undefined): void {
+  respond({ number }: RequestId, outcome: StoreOutcome, revision: number, pin: () => HistoryPin | undefined): void {
     const waiting = this.#end(number);
     if (outcome.kind === "error") waiting?.reject(outcome.error);
     else waiting?.resolve({ outcome, revision, pin: pin() });
