@@ -23,6 +23,21 @@ it("statements that Kysely has queued stay in their command, query or migration"
   expect(await run(projectWithPrograms(PACKAGES), process.execPath, args)).toMatch(/^# fail 0$/m);
 });
 
+it("the guide's command with Kysely returns its row's id", async () => {
+  const source = `
+    import Database from "better-sqlite3";
+    import { Kysely, SqliteDialect } from "kysely";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    ${snippet("embedding", "new Kysely")}
+    const store = sqliteStore((file) => new Database(file));
+    const migrations = ["CREATE TABLE jobs (body)"];
+    const replica = await startReplica(defineDurableMachine({ name: "jobs", ...store, migrations, commands: { push } }));
+    console.log(JSON.stringify(await Promise.all(["a", "b"].map((body) => replica.commands.push(body)))));
+    await replica.stop();`;
+  const printed = await run(projectWithPrograms(PACKAGES), process.execPath, ["--input-type=module", "-e", source]);
+  expect(JSON.parse(printed)).toEqual([{ id: 1 }, { id: 2 }]);
+});
+
 it.runIf(hasNamespaces).each([
   { driver: "better-sqlite3", program: process.execPath },
   { driver: "node:sqlite", program: RUNTIMES["Node 24"] },

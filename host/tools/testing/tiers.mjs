@@ -61,6 +61,7 @@ export const CI_LIST = {
   "tests/host/transport/tls-memory.long.test.ts": 15,
   "tests/bench/links/": 35,
   "tests/runtimes/sqlite-strict.test.ts": 25,
+  "tests/runtimes/sqlite-differential.test.ts": 15,
   "tests/runtimes/sqlite-drizzle.test.ts": 40,
   "tests/host/replica/upgrades/migration-list.long.test.ts": 35,
   "tests/host/machine/sqlite/migration-routes.long.test.ts": 20,
