@@ -91,6 +91,10 @@ const REFUSED_RESTORE_HINT =
   `emptied. To go back to the backup, and lose all later commands, ${RESTORE_HINT}`;
 
 const REPLACE_HINT = "with join and replaces (metalraft replace)";
+/** A member with data refuses the changed list, so this is safe even if the cluster has begun after all. */
+const FIRST_START_HINT =
+  "If the cluster has never completed its first start, there is nothing to join: put the new id in place of the old " +
+  "one in the members (--member) of all, and restart them";
 
 /** Thrown when a member starts with the id of an existing member, but without that member's data. */
 export class LostDataError extends Error {
@@ -117,6 +121,8 @@ export class Roster {
   readonly #mute = new Set<NodeId>();
   /** The peers that have had another first list. Their requests cause none in return, or the two would never pause. */
   readonly #differing = new Set<NodeId>();
+  /** The peers that have last said that they have no data, and still wait for the cluster's first start. */
+  readonly #waitingPeers = new Set<NodeId>();
   /** For each peer, the controller that aborts the request in flight to it. */
   readonly #asking = new Map<NodeId, AbortController>();
   /** The latest sender of a Raft message. If this member does not know it, it has no configuration or an outdated one, and the sender decides. */
@@ -283,8 +289,10 @@ export class Roster {
     if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
     const evidence = `member ${peer} knows this id with a different data directory`;
     if (this.#node === undefined) throw new LostDataError(id, evidence, "change the members of each of its groups");
-    const withoutRestore = this.isRestoring ? `, and without restore. ${REFUSED_RESTORE_HINT}` : "";
-    throw new LostDataError(id, evidence, REPLACE_HINT + withoutRestore);
+    if (this.isRestoring)
+      throw new LostDataError(id, evidence, `${REPLACE_HINT}, and without restore. ${REFUSED_RESTORE_HINT}`);
+    const mayBeFirstStart = !this.#options.joins && this.#waitingPeers.has(peer);
+    throw new LostDataError(id, evidence, mayBeFirstStart ? `${REPLACE_HINT}. ${FIRST_START_HINT}` : REPLACE_HINT);
   }
 
   #reportMissing(missing: readonly NodeId[]): void {
@@ -416,6 +424,8 @@ export class Roster {
     try {
       const response = await Promise.race(Array.from({ length: mayBeMute ? MAX_SILENT_REQUESTS : 1 }, attempt));
       const found = decodeData(response) as Description;
+      if (found.members === undefined && found.hasBegun === false) this.#waitingPeers.add(peer);
+      else this.#waitingPeers.delete(peer);
       return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";

@@ -1,9 +1,22 @@
 /** Says what to do when a replica's options name other members than its data directory has. The directory counts. */
 
 import { MemberRole } from "../../core/abi.js";
+import { OtherMembersError } from "../../node/owner.js";
 import type { NodeId } from "../../traits/transport.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 import type { ReplicaParts } from "../parts.js";
+
+/**
+ * Refuses `join` on a member that has only ever run alone: it would go on as a second cluster, beside the one that its
+ * settings name. Without a snapshot, the node has refused it already.
+ */
+export function expectNoOwnCluster({ id, node, record }: ProgramContext, { join }: ReplicaParts): void {
+  const { formerMembers = [], storages } = record.facts;
+  const met = [...node.members().map((member) => member.id), ...formerMembers, ...Object.keys(storages).map(Number)];
+  // A damaged record has forgotten the peers that have left.
+  if (join === undefined || node.roles(id) === 0 || record.isDamaged || met.some((member) => member !== id)) return;
+  throw new OtherMembersError(`member ${id} has a cluster of its own: to join another, use an empty directory`, [id]);
+}
 
 /** Describes an option that does nothing with this directory, or a missing one; undefined if the options fit. */
 export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaParts): string | undefined {
@@ -17,7 +30,7 @@ export function checkMemberOptions({ id, node }: ProgramContext, parts: ReplicaP
       `${directory} belongs to a cluster of ` + `${nameMembers(members)}. To reach them, give members or join as before`
     );
   if (join === undefined || !isVoter(id)) return undefined;
-  // This is no error: the others may have left, or may be about to join this member.
+  // This is no error: the others have left, or a recovery has left them out.
   if (members.length === 1)
     return `${directory} holds a cluster of its own, so join does nothing. To join another cluster, ${remedy}`;
   if (replaces !== undefined && isVoter(replaces))
@@ -41,7 +54,7 @@ export function describeRefusal(id: NodeId, stored: readonly NodeId[], { data, j
     );
   const cause = `${data} holds a cluster of its own`;
   if (join !== undefined)
-    return `${cause}. To join ${typeof join === "string" ? join : join.address}, use an empty directory`;
+    return `${cause}. To join ${typeof join === "string" ? join : join.address}, use an empty directory. To keep this cluster, leave join out`;
   return (
     `${cause}. To add members to it, start it with address: "${members?.[id]}" in place of members, and start each ` +
     `new member with join: "${members?.[id]}" and an empty directory`

@@ -13,7 +13,7 @@ import type { Events } from "../events.js";
 import { DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import { versionOf } from "../state/versions.js";
 import type { LoneStart } from "./lone-start.js";
-import { checkMemberOptions } from "./other-members.js";
+import { checkMemberOptions, expectNoOwnCluster } from "./other-members.js";
 
 export interface StartStepsOptions {
   readonly parts: ReplicaParts;
@@ -61,6 +61,7 @@ export class StartSteps implements StartHooks {
   async accepted(): Promise<void> {
     await this.context.queue.drained();
     this.options.lone.check();
+    expectNoOwnCluster(this.context, this.options.parts);
     this.#guardFounder();
     this.context.phases.loaded();
     this.options.onLoaded();

@@ -47,6 +47,19 @@ it("the waiting members create the cluster when each is restarted without the mi
   expect(await cluster.settle(third.commands.add("a"))).toBe(1);
 });
 
+it("a founder that loses its volume before the first start is told the way out, which works", async () => {
+  const cluster = new VirtualCluster(3);
+  const [one, two] = [await cluster.start(journal, 1), await cluster.start(journal, 2)];
+  await cluster.sleep(LONG_MS);
+  await cluster.settle(one.stop());
+  cluster.disks.delete(1);
+  await expect(cluster.start(journal, 1)).rejects.toThrow("put the new id in place of the old one in the members");
+  await cluster.settle(two.stop());
+  for (const id of [2, 3]) await cluster.start(journal, id, listOf(2, 3, 4));
+  const successor = await cluster.start(journal, 4, listOf(2, 3, 4));
+  expect(await cluster.settle(successor.commands.add("a"))).toBe(1);
+});
+
 it("a majority without its volumes creates no second cluster, even after late messages of the first", async () => {
   const cluster = new VirtualCluster(3);
   const late: [to: number, bytes: Uint8Array][] = [];

@@ -14,7 +14,7 @@ const WARNINGS = ["members-ignored", "restore-ignored"];
 
 const IN_CLUSTER = /^\[cluster] with 1,2,3$/;
 const GROW = /^refused: DATA holds a cluster of its own\. To add members to it, start it with address: "three"/;
-const USE_EMPTY = /^refused: DATA holds a cluster of its own\. To join one, use an empty directory$/;
+const USE_EMPTY = /^refused: DATA holds a cluster of its own\. To join one, use an empty directory\. To keep/;
 const GIVE_MEMBERS = /^refused: DATA belongs to a cluster of members 1, 2, 3\. Give exactly those as members/;
 const GIVE_JOIN = /^refused: member 3 has peers, but its settings name none.*join: "one"/;
 const CUT_OFF = /^\[cut off] with 1,2,3: DATA belongs to a cluster .* give members or join as before$/;
@@ -26,7 +26,7 @@ const NOT_JOINED = /^\[alone] with 3: .+ holds a cluster of its own, so join doe
 /** By the past of member 3, the outcome for each of the options. A pair has those without and with a snapshot. */
 const TABLE: Record<string, (RegExp | [RegExp, RegExp])[]> = {
   empty: [/^\[] with 3$/, /^\[] with 1,2,3$/, IN_CLUSTER, /^\[cluster] with 1,3$/, /^\[backup] with 3$/],
-  "ran alone": [/^\[alone] with 3$/, GROW, [USE_EMPTY, NOT_JOINED], [USE_EMPTY, NOT_JOINED], NOT_RESTORED],
+  "ran alone": [/^\[alone] with 3$/, GROW, USE_EMPTY, USE_EMPTY, NOT_RESTORED],
   "first member": [
     [GIVE_MEMBERS, CUT_OFF],
     IN_CLUSTER,
@@ -123,15 +123,4 @@ it("a lone replica grows as its refusal says, and still starts with join when th
   await second.leave();
   await first.stop();
   expect(await outcomeOf({ data, network, ...JOIN })).toMatch(NOT_JOINED);
-});
-
-it("the first member may get join before the second one has started", async () => {
-  const network = new MemoryNetwork();
-  const data = temporaryDirectory();
-  const alone = await start({ id: 3, data, network, address: "three" });
-  await alone.commands.add("alone");
-  await alone.stop();
-  await start({ id: 3, data, network, ...JOIN });
-  const second = await start({ id: 1, network, address: "one", join: { id: 3, address: "three" } });
-  expect(await second.queries.lines()).toEqual(["alone"]);
 });
