@@ -1,5 +1,6 @@
 /** The response to `GET /v1/backup`, at a server or a replica. */
 
+import { TIMEOUT_HEADER } from "../../client/headers.js";
 import { sendPieces, sendStream } from "../../http/backpressure.js";
 import type { BufferedResponse } from "../../http/response.js";
 import type { EntryPosition } from "../../traits/machine.js";
@@ -12,9 +13,17 @@ export const INDEX_HEADER = "metalraft-index";
 export const TERM_HEADER = "metalraft-term";
 /**
  * The length of a replica's backup, because a proxy may drop or replace `Content-Length`. A server does not know the
- * length beforehand, but its state shows where it ends.
+ * length of its stream beforehand, but its state shows where it ends.
  */
 export const BYTES_HEADER = "metalraft-bytes";
+
+/**
+ * Whether a request is that of `metalraft backup`, which makes the file itself from a bare stream. It always names a
+ * time limit. Any other client gets the finished file.
+ */
+export function wantsStream(context: RequestContext): boolean {
+  return context.header(TIMEOUT_HEADER) !== undefined;
+}
 
 export async function sendBackup(
   context: RequestContext,

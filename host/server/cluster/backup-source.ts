@@ -62,4 +62,27 @@ export class BackupSource {
     const head = encodeConfiguration(node.configuration().members);
     return { index: applied, term, image: new IdleLimit(concatenated([head], machine.snapshot()), this.#runtime) };
   }
+
+  /**
+   * Like {@link take}, for a file. Its header has the image's length, so the state is read twice, as of one moment.
+   * @returns undefined if the signal has ended the first reading
+   */
+  async takeMeasured(signal: AbortSignal): Promise<(Backup & { readonly bytes: number }) | undefined> {
+    const { turns: slicer } = this.#runtime;
+    const { image: counted } = this.take();
+    const backup = this.take();
+    let bytes = 0;
+    let isMeasured = false;
+    try {
+      for (const piece of counted) {
+        bytes += piece.length;
+        if (!slicer.hasTime()) await slicer.next();
+        if (signal.aborted) return undefined;
+      }
+      isMeasured = true;
+      return { ...backup, bytes };
+    } finally {
+      if (!isMeasured) backup.image.return();
+    }
+  }
 }

@@ -1,5 +1,6 @@
 /** Backups of a simulated cluster: taken over HTTP, and restored by the production code. */
 
+import { TIMEOUT_HEADER } from "../../../host/client/headers.js";
 import { INDEX_HEADER, TERM_HEADER } from "../../../host/port/routes/backup.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { restoreDirectory } from "../../../host/server/lifecycle/restore.js";
@@ -7,6 +8,9 @@ import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { ApiClient } from "./api-client.js";
 import type { ServerProcess } from "./process.js";
 import { CLUSTER_NAME } from "./settings.js";
+
+/** The headers with which `metalraft backup` asks for the bare image. */
+const AS_COMMAND = { [TIMEOUT_HEADER]: "5000" };
 
 export interface Backup {
   readonly index: number;
@@ -17,7 +21,7 @@ export interface Backup {
 /** Asks members until one gives a backup. */
 export function takeBackup(api: ApiClient): Promise<Backup> {
   return api.retry(async () => {
-    const outcome = await api.request("GET", "/v1/backup");
+    const outcome = await api.request("GET", "/v1/backup", { headers: AS_COMMAND });
     if (outcome.kind !== "answer" || outcome.response.status !== 200) return undefined;
     const { body: image, headers } = outcome.response;
     return { index: Number(headers[INDEX_HEADER]), term: Number(headers[TERM_HEADER]), image };

@@ -20,16 +20,10 @@ export async function* snapshot(
   await context.admit(call, ROOT_ROLE);
   const { signal } = call;
   const { turns: slicer } = context.store.runtime;
-  // The length comes first in the file, so the image is read twice. Both are of this moment.
-  const { image: counted } = source.take();
-  const { image, index, term } = source.take();
+  const backup = await source.takeMeasured(signal);
+  if (backup === undefined) return;
+  const { bytes, image, index, term } = backup;
   try {
-    let bytes = 0;
-    for (const piece of counted) {
-      bytes += piece.length;
-      if (!slicer.hasTime()) await slicer.next();
-      if (signal.aborted) return;
-    }
     let remainingBytes = sealedBytes(bytes);
     const header = context.header(context.store.status().header);
     for (const blob of sealedFile({ index, term, bytes }, image)) {

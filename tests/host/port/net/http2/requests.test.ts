@@ -135,8 +135,8 @@ test("requests over HTTP/2 get the responses that they get over HTTP/1.1", async
   const [ask1, ask2] = [over1(one.port), over2(connect2(two.port))];
   for (const asked of REQUESTS) {
     const { headers, ...response } = await ask1(asked);
-    // Nobody knows how long these will be.
-    if (["/v1/watch", "/v1/backup"].includes(asked.path)) expect(headers).not.toHaveProperty("content-length");
+    // Nobody knows how long a watch will be.
+    if (asked.path === "/v1/watch") expect(headers).not.toHaveProperty("content-length");
     const expected = Object.entries(headers).filter(([name]) => !OF_CONNECTIONS.includes(name));
     expect({ asked, ...(await ask2(asked)) }).toEqual({
       asked,
