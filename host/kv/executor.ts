@@ -9,6 +9,7 @@ import { eachExisting } from "./existing-keys.js";
 import type { KeySpace } from "./key-space.js";
 import { ENDED, type Leases } from "./leases.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
+import { MAX_RAISED_REVISION, MIN_RAISE } from "./mvcc/revisions.js";
 import type { StoredKeyValue } from "./mvcc/stored-key-value.js";
 import { RangeRead } from "./range-read.js";
 import { type StoreRequest, WHOLE_LEASE_VERSION } from "./request.js";
@@ -55,7 +56,7 @@ export type StoreOutcome =
   | { readonly kind: "grant"; readonly result: Lease }
   /** The renewed leases, with their times to live. */
   | { readonly kind: "renew"; readonly result: readonly Lease[] }
-  | { readonly kind: "compact" | "revoke" | "expire" | "clusterVersion" | "rules" | "identify" }
+  | { readonly kind: "compact" | "raise" | "revoke" | "expire" | "clusterVersion" | "rules" | "identify" }
   | { readonly kind: "error"; readonly error: StoreError };
 
 /** The context in which a request is carried out. */
@@ -142,6 +143,9 @@ export class Executor {
       case "compact":
         this.#compact(asked.revision);
         return { kind: "compact" };
+      case "raise":
+        this.#raise(asked.revision);
+        return { kind: "raise" };
       case "grant":
         return { kind: "grant", result: this.#grant(asked, moment) };
       case "renew":
@@ -272,6 +276,13 @@ export class Executor {
     if (revision <= compacted) throw compactedError(compacted);
     if (revision > latest) throw futureError(revision, latest);
     this.#space.compact(revision);
+  }
+
+  #raise(asked: number): void {
+    const revision = Math.max(asked, this.#space.revision + MIN_RAISE);
+    if (revision > MAX_RAISED_REVISION)
+      throw new StoreError("ErrFutureRev", `the revision cannot be raised above ${MAX_RAISED_REVISION}`);
+    this.#space.skipTo(revision);
   }
 
   #grant({ id, ttl }: StoreRequest & { readonly kind: "grant" }, moment: Moment): Lease {

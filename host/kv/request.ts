@@ -42,6 +42,8 @@ export type StoreRequest =
   | { readonly kind: "expire"; readonly leases: readonly { readonly id: bigint; readonly renewal: number }[] }
   /** Sets the cluster's identity, if it is still `replaces`; 0n stands for none. Both are unsigned. */
   | { readonly kind: "identify"; readonly identity: bigint; readonly replaces: bigint }
+  /** Skips the revisions below this one, or at least `MIN_RAISE` of them, and compacts all history. */
+  | { readonly kind: "raise"; readonly revision: number }
   /** Changes who the users are, and what they may do. */
   | { readonly kind: "rules"; readonly change: AuthChange }
   /** All members have this cluster version: from here on, its requests are carried out. */
@@ -64,6 +66,8 @@ const AUTH_VERSION = 2;
 export const IDENTITY_VERSION = 4;
 /** From this version on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */
 export const WHOLE_LEASE_VERSION = 4;
+/** The version that brought the raising of the revision. */
+export const RAISE_VERSION = 5;
 /** From this version on, snapshot files have their new names. */
 export const RENAMED_SNAPSHOTS_VERSION = 5;
 const KINDS = [
@@ -78,6 +82,7 @@ const KINDS = [
   "clusterVersion",
   "rules",
   "identify",
+  "raise",
 ] as const;
 const OPERATIONS = ["range", "put", "deleteRange", "txn"] as const;
 const TARGETS = ["version", "create", "mod", "value", "lease"] as const;
@@ -90,6 +95,7 @@ export const MAX_TXN_DEPTH = 32;
 export function versionOf({ kind }: StoreRequest): number {
   if (kind === "clusterVersion") return 0;
   if (kind === "identify") return IDENTITY_VERSION;
+  if (kind === "raise") return RAISE_VERSION;
   return kind === "rules" ? AUTH_VERSION : 1;
 }
 
@@ -195,6 +201,7 @@ function writeBody(writer: RequestWriter, asked: StoreRequest): void {
       writeTxn(writer, asked.request, 1);
       break;
     case "compact":
+    case "raise":
       writer.u64(asked.revision);
       break;
     case "grant":
@@ -235,6 +242,7 @@ function readBody(reader: RequestReader, kind: StoreRequest["kind"]): StoreReque
     case "txn":
       return { kind, request: readTxn(reader, 1) };
     case "compact":
+    case "raise":
       return { kind, revision: reader.u64() };
     case "grant":
       return { kind, id: reader.i64(), ttl: reader.u64() };

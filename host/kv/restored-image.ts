@@ -12,6 +12,7 @@
 import { FieldReader } from "../base/bytes.js";
 import { SessionMachine, SessionSnapshotError, SNAPSHOT_VERSION } from "../session/machine.js";
 import { splitImage } from "../storage/snapshot/image.js";
+import { MAX_RAISED_REVISION } from "./mvcc/revisions.js";
 import { AUTH_FORMAT, REVISION_FORMAT } from "./snapshot.js";
 import { KvSnapshotError, SnapshotReader } from "./snapshot-reader.js";
 
@@ -24,7 +25,6 @@ const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
  */
 const REVISIONS_PER_MS = 100;
 const EPOCH = Date.UTC(2025, 0, 1);
-const MAX_RESTORED_REVISION = 2 ** 47;
 /** How far the revision jumps if the time of day gives no higher one. */
 const FALLBACK_JUMP = 1_000_000_000;
 
@@ -131,8 +131,14 @@ function authStoreIn(reader: FieldReader): { readonly isEnabled: boolean; readon
 
 /** The new cluster's first revision or log index, given the last one that is known of the old cluster. */
 export function jumpAfter(last: number, timeOfDay: number): number {
-  const byTime = Math.floor(timeOfDay - EPOCH) * REVISIONS_PER_MS;
-  return byTime > last && byTime <= MAX_RESTORED_REVISION ? byTime : last + FALLBACK_JUMP;
+  const byTime = revisionAt(timeOfDay);
+  return byTime > last ? byTime : last + FALLBACK_JUMP;
+}
+
+/** The revision for a time of day; 0 or less if the clock is far off. */
+export function revisionAt(timeOfDay: number): number {
+  const revision = Math.floor(timeOfDay - EPOCH) * REVISIONS_PER_MS;
+  return revision <= MAX_RAISED_REVISION ? revision : 0;
 }
 
 /** The store's part of a snapshot image, without a copy; undefined if the bytes end before it. */

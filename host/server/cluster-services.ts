@@ -16,6 +16,7 @@ import type { SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
+import { revisionRoute } from "./api/v1/revision-routes.js";
 import { AuthActivation, type AuthActivationOptions, type UsersMemory } from "./auth/auth-activation.js";
 import type { Passwords } from "./auth/passwords.js";
 import { RemoteAuthorizer } from "./auth/remote-authorizer.js";
@@ -70,7 +71,7 @@ export class ClusterServices {
   readonly service: StoreService;
   /** Membership changes and leadership transfers, which the client protocols call. */
   readonly administration: Administration;
-  /** The routes for the other nodes. */
+  /** The routes that only a cluster with versions has. Most are for the other nodes. */
   readonly routes: readonly Route[];
   /** Routes every request of this server to the leader. */
   readonly router: LeaderRouter;
@@ -163,7 +164,7 @@ export class ClusterServices {
     const { access } = this.service;
     const leaseLeft = (id: bigint) => this.service.leaseLeft(id);
     const routes = storeRoutes({ node, backend, router, maxCommandBytes, access, leaseLeft, remoteAuthorizer });
-    this.routes = withoutVersions === undefined ? [...routes, activation.route] : [];
+    this.routes = withoutVersions === undefined ? [...routes, activation.route, revisionRoute(this.service)] : [];
   }
 
   /** Call this when the node has read its log. */

@@ -7,6 +7,10 @@
 import { type Block, revisionIn, versionIn } from "./record.js";
 
 export const FIRST_REVISION = 1;
+/** The highest revision that a restore or an import may set. A record has 48 bits, so as many writes can follow. */
+export const MAX_RAISED_REVISION = 2 ** 47;
+/** How many revisions a raise skips at least. The source of an import may make so many more while its clients move. */
+export const MIN_RAISE = 1_000_000;
 
 /** The revision that clients see for an internal change number. */
 export function shownRevision(change: number, origin: number): number {

@@ -44,9 +44,21 @@ function withoutPeers(options: PeerNetworkOptions): PeerNetwork {
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, identity, insecure, onNotice, tlsMode } = options;
+  const { addressOf, cluster, credentials, id, identity, insecure, isUpgraded, onNotice, tlsMode } = options;
   const transport = new MemberTransport(
-    { id, cluster, identity, host, port, onNotice, tls: credentials, tlsMode, insecure, backoffMaxMs: MAX_REDIAL_MS },
+    {
+      id,
+      cluster,
+      identity,
+      isUpgraded,
+      host,
+      port,
+      onNotice,
+      tls: credentials,
+      tlsMode,
+      insecure,
+      backoffMaxMs: MAX_REDIAL_MS,
+    },
     addressOf,
   );
   return {

@@ -16,8 +16,10 @@ import { guarded, guardOf } from "../../kv/guard.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import { ENDED } from "../../kv/leases.js";
 import type { KvMachine } from "../../kv/machine.js";
+import { MIN_RAISE } from "../../kv/mvcc/revisions.js";
 import { RangeRead } from "../../kv/range-read.js";
 import { encodeRequest, NOBODY, type StoreRequest } from "../../kv/request.js";
+import { revisionAt } from "../../kv/restored-image.js";
 import { keyPieces } from "../../kv/snapshot.js";
 import type {
   DeleteRangeRequest,
@@ -340,6 +342,18 @@ export class StoreService {
     expect(applied.outcome, "compact");
     const cleaning = this.#clean();
     if (options.physical === true) await cleaning;
+    return { header: this.#header(applied.revision) };
+  }
+
+  /**
+   * Raises the revision above all that another cluster has given out, as a restore does. It follows the time of day, so
+   * it is also above those of an earlier import from that cluster.
+   * @param above the latest known revision of the other cluster
+   */
+  async raiseRevision(above: number, options: CallOptions = {}) {
+    const revision = Math.max(above + MIN_RAISE, revisionAt(this.runtime.timeOfDay()));
+    const applied = await this.#submit({ kind: "raise", revision }, options);
+    expect(applied.outcome, "raise");
     return { header: this.#header(applied.revision) };
   }
 

@@ -8,12 +8,15 @@
  *          8   u64  id of the cluster
  *         16   u64  incarnation: a number that the sender drew when it started
  *         24   u64  number of this hello among all that this incarnation has sent, from 1 on; 0 in a probe (greet.ts)
- *         32   u64  in version 4: the identity of the cluster (cluster-identity.ts)
+ *         32   u64  from version 4 on: the identity of the cluster (cluster-identity.ts)
  *
  * Incarnation and number decide the order of the connections between two nodes (tie-break.ts).
  *
  * A node sends version 4 once it knows the identity, and accepts both versions. The members of a new cluster, and a node
  * that joins, do not know it yet.
+ *
+ * Version 5 is the same as version 4. It only keeps out releases up to 2.0.0, which would skip requests of a server's
+ * log that they do not know.
  */
 
 import type { NodeId } from "../../traits/transport.js";
@@ -31,6 +34,7 @@ export const PROBE_NUMBER = 0n;
 
 /** The version of a hello with the identity of the cluster. Everything after the hello is as in version 3. */
 const IDENTIFIED_VERSION = 4;
+const UPGRADED_VERSION = 5;
 const HELLO_BYTES = 32;
 const IDENTIFIED_HELLO_BYTES = 40;
 
@@ -49,6 +53,8 @@ export interface Hello extends Identity {
   readonly number: bigint;
   /** The cluster's identity. It is left out while the sender does not know it. */
   readonly clusterIdentity?: bigint;
+  /** Whether a sender with an identity keeps out the releases up to 2.0.0. */
+  readonly isUpgraded?: boolean | undefined;
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
@@ -56,7 +62,8 @@ export function encodeHello(hello: Hello): Uint8Array {
   const isIdentified = clusterIdentity !== NO_IDENTITY;
   const bytes = new Uint8Array(isIdentified ? IDENTIFIED_HELLO_BYTES : HELLO_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setUint32(0, isIdentified ? IDENTIFIED_VERSION : hello.version, true);
+  const identifiedVersion = hello.isUpgraded === true ? UPGRADED_VERSION : IDENTIFIED_VERSION;
+  view.setUint32(0, isIdentified ? identifiedVersion : hello.version, true);
   view.setUint32(4, hello.sender, true);
   view.setBigUint64(8, hello.cluster, true);
   view.setBigUint64(16, hello.incarnation, true);
@@ -76,7 +83,7 @@ export function checkHello(own: Identity, payload: Uint8Array, ownIdentity = NO_
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < 4) return `sent a hello of ${payload.length} bytes`;
   const version = view.getUint32(0, true);
-  const isIdentified = version === IDENTIFIED_VERSION;
+  const isIdentified = version === IDENTIFIED_VERSION || version === UPGRADED_VERSION;
   if (version !== own.version && !isIdentified) {
     return `speaks protocol version ${version}, this node version ${own.version}: run the same release on both`;
   }

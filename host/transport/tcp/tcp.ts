@@ -42,6 +42,11 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
    * `cluster` is.
    */
   readonly identity?: (() => bigint) | undefined;
+  /**
+   * Whether releases up to 2.0.0 must refuse this node's connections (hello.ts).
+   * @internal
+   */
+  readonly isUpgraded?: (() => boolean) | undefined;
   /** Name or address of the interface to listen on, an IPv6 address without brackets. "0.0.0.0" or "::" for all. */
   readonly host: string;
   /** Port to listen on, 0 to 65535; at 0 the system chooses one, see {@link TcpTransport.address}. */
@@ -68,6 +73,7 @@ const OPTIONS = [
   "id",
   "cluster",
   "identity",
+  "isUpgraded",
   "host",
   "port",
   "secret",
@@ -123,7 +129,12 @@ export class TcpTransport implements Transport {
     this.#context = {
       identity,
       clusterIdentity: options.identity,
-      nextHello: () => ({ ...identity, number: ++hellos, clusterIdentity: options.identity?.() ?? NO_IDENTITY }),
+      nextHello: () => ({
+        ...identity,
+        number: ++hellos,
+        clusterIdentity: options.identity?.() ?? NO_IDENTITY,
+        isUpgraded: options.isUpgraded?.(),
+      }),
       connect: this.#dialer.connect,
       limits,
       random,

@@ -5,6 +5,7 @@ import { MemberRole } from "../../../host/core/abi.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import type { NodeStatus } from "../../../host/node/status.js";
 import { isWitness } from "../../../host/port/cluster/served-node.js";
+import { REVISION_PATH } from "../../../host/server/api/v1/revision-routes.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { shuffled } from "../../base/random.js";
 import type { Operation } from "../../checkers/history.js";
@@ -33,6 +34,9 @@ const MAX_BACKUP_AGE_MS = 3000;
 /** The average ms between two compactions. */
 const COMPACTION_MS = 4000;
 const KEPT_REVISIONS = 30;
+/** After one compaction in this many, an import begins. Its source is ahead by up to so many revisions. */
+const RAISE_ONE_IN = 4;
+const MAX_SOURCE_LEAD = 1_000_000;
 /** The choices for which files survive the loss of a log. */
 const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.(image|snap)$/];
 
@@ -437,7 +441,25 @@ export abstract class SimCluster {
       if (seen.isOver || !world.isServing) return;
       const revision = seen.revision - (root.random.oneIn(2) ? 0 : root.random.below(KEPT_REVISIONS));
       if (revision > 1) await root.etcd("kv/compaction", { revision });
+      if (world.faults.on && root.random.oneIn(RAISE_ONE_IN)) this.#work("an import", () => this.#raiseRevision());
     }
+  }
+
+  /** Begins an import under traffic, from a source that is ahead. Every member must then show a higher revision. */
+  async #raiseRevision(): Promise<void> {
+    const { root, seen, world } = this;
+    const above = seen.revision + 1 + root.random.below(MAX_SOURCE_LEAD);
+    seen.mayHaveGaps = true;
+    await root.retry(async () => {
+      const outcome = await root.request("POST", REVISION_PATH, { body: JSON.stringify({ above }) });
+      return (outcome.kind === "answer" && outcome.response.status === 200) || undefined;
+    });
+    const { revision } = await this.#list();
+    if (revision <= above)
+      world.violate("import", `the source was at revision ${above}, and the copy is at ${revision}`);
+    const old = await root.etcd("kv/range", { ...ALL_KEYS, revision: above });
+    if (old !== undefined) world.violate("import", `revision ${above} is the source's, and can be read in the copy`);
+    world.probe("revisions raised");
   }
 
   /** Loses all members but a leader with its whole log on disk, and recovers from that, so no promise is lost. */

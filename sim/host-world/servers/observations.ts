@@ -30,6 +30,8 @@ export class Observations {
   initial: ReadonlyMap<string, string> = new Map();
   /** The highest revision that a client has seen. */
   revision = 0;
+  /** Whether the operator has asked to raise the revision, so that watches may meet a gap. */
+  mayHaveGaps = false;
   /** Whether the cluster was lost, so that its clients end. */
   isOver = false;
   /** The changes of each revision, as the first watcher received them. */

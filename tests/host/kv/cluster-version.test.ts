@@ -1,4 +1,4 @@
-/** The changes of cluster version 4 in the state machine. A stored log of a lower version replays as it ran. */
+/** The changes of cluster versions 4 and 5 in the state machine. A stored log of a lower version replays as it ran. */
 
 import { expect, test } from "vitest";
 import { KvMachine } from "../../../host/kv/machine.js";
@@ -90,4 +90,20 @@ test("the identity is set only from the expected one, and a snapshot keeps it", 
   expect(copy().space.identity).toBe(identity);
   apply({ kind: "identify", identity: 7n, replaces: identity });
   expect(copy().space.identity).toBe(7n);
+});
+
+test.each([
+  [4, 5_000_000, 3],
+  [5, 5_000_000, 5_000_001],
+  [5, 1, 1_000_003],
+  [5, 2 ** 47 + 1, 3],
+])("at version %i, a raise to revision %i and a write lead to %i, also in a snapshot", (version, revision, latest) => {
+  const { apply, copy, machine } = machineAt(version);
+  const put = (key: string) => apply({ kind: "put", request: { key: Buffer.from(key), value: Buffer.of(1) } });
+  put("before");
+  apply({ kind: "raise", revision });
+  expect(copy().digest()).toBe(machine.digest());
+  put("after");
+  for (const { size, space } of [machine, copy()])
+    expect([size, space.revision, space.compacted]).toEqual([2, latest, latest === 3 ? 0 : latest - 1]);
 });

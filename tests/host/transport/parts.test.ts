@@ -60,6 +60,12 @@ describe("hello", () => {
     expect(checkHello(own, shifted)).toEqual({ ...own, sender: 3 });
   });
 
+  it("has version 5 in an upgraded cluster of servers, which 2.0.0 refuses", () => {
+    const hello = encodeHello({ ...own, sender: 3, clusterIdentity: 7n, isUpgraded: true });
+    expect(hello[0]).toBe(5);
+    expect(checkHello(own, hello, 7n)).toMatchObject({ sender: 3, clusterIdentity: 7n });
+  });
+
   it("says both values where they differ", () => {
     expect(from({ cluster: 43n })).toMatch(
       /belongs to cluster 0x000000000000002b, this node to cluster 0x000000000000002a/,

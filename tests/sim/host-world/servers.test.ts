@@ -41,6 +41,7 @@ describe("no rule is broken in runs that reach", () => {
     [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
     [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
     [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
+    [["revisions raised"], "kill,snapshot,lag", { watchers: 2 }],
     [["lost logs repaired"], "log-loss:5,snapshot,power,lost", {}],
     [["snapshots loaded beside idle watches"], "lag", { users: true }, { steps: 4000 }],
   ])("%j, with %s", expectToReach);

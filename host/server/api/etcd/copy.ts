@@ -19,6 +19,8 @@ export interface CopyOptions {
   readonly to: GrpcClient;
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
+  /** The revision of the source at which all keys are read. */
+  readonly revision: number;
   /** Called with the number of keys written so far. */
   readonly onProgress: (keys: number) => void;
 }
@@ -26,24 +28,24 @@ export interface CopyOptions {
 export interface Copied {
   readonly keys: number;
   readonly leases: number;
-  /** The revision of the source at which all keys were read. */
-  readonly revision: number;
+  /** The number of copied keys of each lease that has any. */
+  readonly leasedKeys: ReadonlyMap<bigint, number>;
 }
 
+type Range = Pick<CopyOptions, "key" | "rangeEnd">;
+
 /** @throws {RpcError} of whichever server refuses something */
-export async function copyKeys({ from, key, onProgress, rangeEnd, to }: CopyOptions): Promise<Copied> {
-  const { header } = await from.call(KVService, "Range", { key, rangeEnd, countOnly: true });
-  const revision = Number(header?.revision ?? 0);
+export async function copyKeys({ from, key, onProgress, rangeEnd, revision, to }: CopyOptions): Promise<Copied> {
   const leases = new LeaseCopier(from, to);
   // Their owners renew them, whether they have keys or not.
   if (key.length === 1 && key[0] === 0) await leases.copyAll();
-  let start = key;
-  let limit = FIRST_PAGE;
   let keys = 0;
+  const leasedKeys = new Map<bigint, number>();
   const write = async (batch: readonly KeyValue[]) => {
     const success = [];
     for (const { key, lease, value } of batch) {
       success.push({ requestPut: { key, value, lease: await leases.copy(lease) } });
+      if (lease !== NO_LEASE) leasedKeys.set(lease, (leasedKeys.get(lease) ?? 0) + 1);
     }
     await leases.renew();
     await to.call(KVService, "Txn", { success }).catch((error: unknown) => {
@@ -53,21 +55,56 @@ export async function copyKeys({ from, key, onProgress, rangeEnd, to }: CopyOpti
     onProgress(keys);
   };
   const queued: KeyValue[] = [];
-  for (;;) {
-    const page = await from.call(KVService, "Range", { key: start, rangeEnd, revision, limit });
+  for await (const kvs of pages(from, { key, rangeEnd, revision })) {
     // Copies, because a key's bytes keep its whole page in memory.
-    for (const kv of page.kvs.filter(isQueued))
+    for (const kv of kvs.filter(isQueued))
       queued.push({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
-    for (const batch of batches(page.kvs.filter((kv) => !isQueued(kv)))) await write(batch);
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) break;
-    start = Buffer.concat([last.key, Buffer.of(0)]);
-    const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 1);
-    limit = Math.min(MAX_PAGE, Math.max(1, Math.floor((page.kvs.length * PAGE_BYTES) / bytes)));
+    for (const batch of batches(kvs.filter((kv) => !isQueued(kv)))) await write(batch);
   }
   queued.sort((one, other) => Number(one.createRevision - other.createRevision));
   for (const kv of queued) await write([kv]);
-  return { keys, leases: leases.count, revision };
+  return { keys, leases: leases.count, leasedKeys };
+}
+
+/**
+ * Describes a change of the source that the copy lacks; undefined if there is none. The end of a lease does not count:
+ * the leases of stopped clients expire, and their copies will do the same.
+ * @throws {RpcError}
+ */
+export async function findChange(
+  { from, key, rangeEnd, revision: copiedAt }: Omit<CopyOptions, "to" | "onProgress">,
+  copied: Copied,
+): Promise<string | undefined> {
+  const { count, revision } = await countKeys(from, { key, rangeEnd });
+  if (revision === copiedAt) return undefined;
+  for await (const kvs of pages(from, { key, rangeEnd, revision, keysOnly: true })) {
+    const written = kvs.find(({ modRevision }) => modRevision > copiedAt);
+    if (written !== undefined) return `key ${quote(written.key)} was written`;
+  }
+  let deleted = copied.keys - count;
+  for (const [ID, keys] of copied.leasedKeys) {
+    if (deleted > 0 && (await from.call(LeaseService, "LeaseTimeToLive", { ID })).TTL < 0) deleted -= keys;
+  }
+  if (deleted <= 0) return undefined;
+  return deleted === 1 ? "a key was deleted" : `${deleted} keys were deleted`;
+}
+
+/** The keys of a range at a revision, in pages of a bounded size. */
+async function* pages(
+  from: GrpcClient,
+  range: Range & { readonly revision: number; readonly keysOnly?: boolean },
+): AsyncGenerator<readonly KeyValue[]> {
+  let { key } = range;
+  let limit = FIRST_PAGE;
+  for (;;) {
+    const { kvs, more } = await from.call(KVService, "Range", { ...range, key, limit });
+    yield kvs;
+    const last = kvs.at(-1);
+    if (!more || last === undefined) return;
+    key = Buffer.concat([last.key, Buffer.of(0)]);
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 1);
+    limit = Math.min(MAX_PAGE, Math.max(1, Math.floor((kvs.length * PAGE_BYTES) / bytes)));
+  }
 }
 
 /**
@@ -86,12 +123,17 @@ function isQueued({ key, lease }: KeyValue): boolean {
 function nameOf(batch: readonly KeyValue[]): string {
   const [first] = batch;
   const more = batch.length === 1 ? `, ${first?.value.length} bytes` : ` and ${batch.length - 1} more`;
-  return `key ${JSON.stringify(Buffer.from(first?.key ?? []).toString())}${more}`;
+  return `key ${quote(first?.key)}${more}`;
 }
 
-/** How many keys a range has. */
-export async function countKeys(client: GrpcClient, key: Uint8Array, rangeEnd: Uint8Array): Promise<number> {
-  return Number((await client.call(KVService, "Range", { key, rangeEnd, countOnly: true })).count);
+function quote(key: Uint8Array = new Uint8Array(0)): string {
+  return JSON.stringify(Buffer.from(key).toString());
+}
+
+/** How many keys a range has, and the store's revision at that moment. */
+export async function countKeys(client: GrpcClient, range: Range): Promise<{ count: number; revision: number }> {
+  const { count, header } = await client.call(KVService, "Range", { ...range, countOnly: true });
+  return { count: Number(count), revision: Number(header?.revision ?? 0) };
 }
 
 /** Splits the keys into batches that each fit one transaction. A long value gets a batch of its own. */

@@ -3,6 +3,7 @@
  * every revision once, whole and in order.
  */
 
+import { MIN_RAISE } from "../../../../host/kv/mvcc/revisions.js";
 import { ALL_KEYS, type EtcdJson, fromBase64, revisionOf } from "../api-client.js";
 import type { Change } from "../observations.js";
 import { Workload } from "./workload.js";
@@ -79,7 +80,8 @@ export class WatchClient extends Workload {
         ?.changes.push({ key: fromBase64(kv.key), value: type === "DELETE" ? null : fromBase64(kv.value) });
     }
     for (const { changes, revision } of revisions) {
-      if (revision !== this.#next) {
+      const isRaised = this.seen.mayHaveGaps && revision >= this.#next + MIN_RAISE;
+      if (revision !== this.#next && !isRaised) {
         this.world.violate("watches", `watcher ${this.id} waits for revision ${this.#next}, and gets ${revision}`);
       }
       this.seen.sawRevision(revision, changes);

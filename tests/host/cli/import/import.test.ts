@@ -1,4 +1,4 @@
-/** The errors of `metalraft import` when one of the two servers refuses. */
+/** `metalraft import`: what it keeps, and its errors when one of the two servers refuses. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -10,10 +10,26 @@ import { askOnceServing, describeError } from "../../../../host/cli/import/impor
 import { RateLimiter } from "../../../../host/port/net/rate-limiter.js";
 import { ELSEWHERE } from "../../../../host/server/api/etcd/errors.js";
 import { Code, RpcError } from "../../../../host/server/grpc/status.js";
+import { StoreService } from "../../../../host/server/service/store-service.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { complaintOf, writtenBy } from "../complaint.js";
+
+async function startBoth() {
+  const servers = await Promise.all([startServer(), startServer()]);
+  onTestFinished(() => Promise.all(servers.map((server) => server.stop())).then(() => undefined));
+  return servers;
+}
+
+async function call({ url }: { url: string }, method: string, request: object) {
+  return (await fetch(`${url}/v3/${method}`, { method: "POST", body: JSON.stringify(request) })).json();
+}
+
+/** Writes a key, and returns the revision. */
+async function put(server: { url: string }, key: string, lease = 0): Promise<number> {
+  return Number((await call(server, "kv/put", { key: btoa(key), lease })).header.revision);
+}
 
 test("names the permission that a user lacks, and the flag for a client that did not log in", async () => {
   const served = await ServedUsers.start();
@@ -29,7 +45,7 @@ test("names the permission that a user lacks, and the flag for a client that did
   const password = join(directory, "ann.txt");
   writeFileSync(password, "ann\n");
   expect(await importing("--prefix", "a", "--from-user", "ann", "--from-password-file", password)).toMatch(
-    /permission denied \(key "a".*\): your user has to be allowed to read and write all keys that begin with "a"/,
+    /cannot raise its revision above \d+, so no key was copied: give a --user with the role root/,
   );
   expect(await importing("--prefix", "a", "--from-user", "ann")).toContain("give --from-password-file");
 });
@@ -85,8 +101,7 @@ test.each([
 });
 
 test("slows down for a rate limit of either server", async () => {
-  const [source, target] = await Promise.all([startServer(), startServer()]);
-  onTestFinished(() => Promise.all([source.stop(), target.stop()]).then(() => undefined));
+  const [source, target] = await startBoth();
   for (let ID = 1; ID <= 3; ID++) {
     await fetch(`${source.url}/v3/lease/grant`, { method: "POST", body: JSON.stringify({ ID, TTL: 600 }) });
     await fetch(`${source.url}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: btoa(`${ID}`), lease: ID }) });
@@ -100,10 +115,7 @@ test("slows down for a rate limit of either server", async () => {
 });
 
 test("keeps the holder of a lock, and the order of its waiters", async () => {
-  const [source, target] = await Promise.all([startServer(), startServer()]);
-  onTestFinished(() => Promise.all([source.stop(), target.stop()]).then(() => undefined));
-  const call = async ({ url }: { url: string }, method: string, request: object) =>
-    (await fetch(`${url}/v3/${method}`, { method: "POST", body: JSON.stringify(request) })).json();
+  const [source, target] = await startBoth();
   for (const ID of [0x1c, 0x1a, 0x1b]) {
     await call(source, "lease/grant", { ID, TTL: 600 });
     await call(source, "kv/put", { key: btoa(`job/${ID.toString(16)}`), lease: ID });
@@ -112,6 +124,54 @@ test("keeps the holder of a lock, and the order of its waiters", async () => {
   expect((await writtenBy(["import", source.url, "--node", target.url], 0)).stdout).toContain("4 keys and 3 leases");
   const range = { key: btoa("job/"), range_end: btoa("job0") };
   const { kvs } = (await call(target, "kv/range", range)) as { kvs: { create_revision: string }[] };
-  expect(kvs.map((kv) => kv.create_revision)).toEqual(["4", "5", "3"]);
+  const created = kvs.map((kv) => Number(kv.create_revision));
+  expect(created.map((revision) => revision - Math.min(...created))).toEqual([1, 2, 0]);
   expect(await call(target, "lock/lock", { name: btoa("job"), lease: 0x1c })).toMatchObject({ key: btoa("job/1c") });
+});
+
+test.each([0, 300])("a target after %d writes goes on above the source, and refuses its revisions", async (writes) => {
+  const [source, target] = await startBoth();
+  await Promise.all(Array.from({ length: writes }, () => put(target, "own")));
+  const last = Math.max(...(await Promise.all(Array.from({ length: 200 }, () => put(source, "app/a")))));
+  await writtenBy(["import", source.url, "--prefix", "app/", "--node", target.url], 0);
+  const { kvs } = await call(target, "kv/range", { key: btoa("app/a") });
+  expect(Number(kvs[0].create_revision)).toBeGreaterThan(last);
+  const body = JSON.stringify({ create_request: { key: btoa("app/a"), start_revision: last + 1 } });
+  let text = "";
+  for await (const piece of (await fetch(`${target.url}/v3/watch`, { method: "POST", body })).body ?? []) {
+    text += Buffer.from(piece);
+    if (/canceled|events/.test(text)) break;
+  }
+  expect(text).toContain("compact_revision");
+});
+
+test("a second import of one source goes on above the first copy", async () => {
+  const [[source, first], [second]] = [await startBoth(), await startBoth()];
+  await writtenBy(["import", source.url, "--node", first.url], 0);
+  const token = await put(first, "a");
+  await writtenBy(["import", source.url, "--node", second.url], 0);
+  expect(await put(second, "a")).toBeGreaterThan(token);
+});
+
+test.each<[string, string, object, string | undefined]>([
+  ["a write", "kv/put", { key: btoa("app/a") }, 'key "app/a" was written'],
+  ["a new key", "kv/put", { key: btoa("app/new") }, 'key "app/new" was written'],
+  ["a deletion", "kv/deleterange", { key: btoa("app/a") }, "a key was deleted"],
+  ["the deletion of a leased key", "kv/deleterange", { key: btoa("app/leased") }, "a key was deleted"],
+  ["the end of a lease", "lease/revoke", { ID: 7 }, undefined],
+  ["a write outside the prefix", "kv/put", { key: btoa("other") }, undefined],
+])("with %s at the source during the import", async (_, method, request, change) => {
+  const [source, target] = await startBoth();
+  await call(source, "lease/grant", { ID: 7, TTL: 600 });
+  await Promise.all([put(source, "app/a"), put(source, "app/leased", 7)]);
+  const { txn } = StoreService.prototype;
+  const copying = vi.spyOn(StoreService.prototype, "txn");
+  onTestFinished(() => copying.mockRestore());
+  copying.mockImplementationOnce(async function (this: StoreService, ...given) {
+    await call(source, method, request);
+    return txn.apply(this, given);
+  });
+  const args = ["import", source.url, "--prefix", "app/", "--node", target.url];
+  if (change === undefined) expect((await writtenBy(args, 0)).stdout).toContain("2 keys");
+  else expect(await complaintOf(args)).toContain(`the copy is out of date: ${change}. Stop its clients`);
 });

@@ -15,6 +15,8 @@ it("goes on copying leases if one round of renewals takes a third of the shortes
   };
   const server = { call, callMany } as unknown as GrpcClient;
   const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-  expect(await copyKeys({ from: server, to: server, ...all, onProgress() {} })).toMatchObject({ leases: 500 });
+  expect(await copyKeys({ from: server, to: server, ...all, revision: 1, onProgress() {} })).toMatchObject({
+    leases: 500,
+  });
   expect(callMany).toHaveBeenCalledTimes(5);
 });
