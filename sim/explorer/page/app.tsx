@@ -6,7 +6,7 @@ import type { Core } from "./client.js";
 import { Header } from "./header.js";
 import { Help } from "./help.js";
 import { useKeys } from "./keys.js";
-import { isLive, Navigation } from "./navigation.js";
+import { isLive, Navigation, opened } from "./navigation.js";
 import { openAddress, openFile } from "./opening.js";
 import type { Player, PlayerState } from "./player.js";
 import { Runs } from "./runs.js";
@@ -17,9 +17,6 @@ interface Props {
   readonly player: Player;
   readonly core: Promise<Core>;
 }
-
-/** The address whose run the player has open. It is kept while the page shows the running cluster. */
-let opened: string | undefined;
 
 export function App({ core, player }: Props) {
   const [loaded, setLoaded] = useState<Core | null>(null);
@@ -42,14 +39,14 @@ export function App({ core, player }: Props) {
       const { hash } = location;
       const tour = /^#tour=(\d+)$/.exec(hash);
       setLesson(tour === null ? null : Number(tour[1]) - 1);
-      opened = undefined;
+      opened.hash = undefined;
       await (tour === null ? openAddress(player, hash) : beginLesson(player, Number(tour[1]) - 1));
       // A lesson's progress is not kept: it begins anew.
-      if (tour === null) opened = hash;
+      if (tour === null) opened.hash = hash;
     };
     onDo(async () => {
       setLoaded(await core);
-      if (opened !== location.hash) await open();
+      if (opened.hash !== location.hash) await open();
     });
     const onChange = () => {
       // This view is about to give way, and its run is to be kept.

@@ -10,20 +10,24 @@ export function isLive(hash: string): boolean {
 
 export type Section = "cluster" | "simulator" | "tour";
 
-const ALL: readonly { readonly section: Section; readonly hash: string; readonly name: string }[] = [
-  { section: "cluster", hash: "#cluster", name: "Cluster" },
-  { section: "simulator", hash: "#simulator", name: "Simulator" },
-  { section: "tour", hash: "#tour=1", name: "Tour" },
-];
+/** The address whose run the player has open. It is kept while the page shows the running cluster. */
+export const opened: { hash: string | undefined } = { hash: undefined };
 
 export function Navigation({ here }: { readonly here: Section }) {
+  const links: readonly { readonly section: Section; readonly hash: string; readonly name: string }[] = [
+    { section: "cluster", hash: "#cluster", name: "Cluster" },
+    { section: "simulator", hash: opened.hash || "#simulator", name: "Simulator" },
+    { section: "tour", hash: "#tour=1", name: "Tour" },
+  ];
   return (
     <>
-      {ALL.filter(({ section }) => servedByNode || section !== "cluster").map(({ hash, name, section }) => (
-        <a key={section} href={hash} aria-current={section === here ? "page" : undefined}>
-          {name}
-        </a>
-      ))}
+      {links
+        .filter(({ section }) => servedByNode || section !== "cluster")
+        .map(({ hash, name, section }) => (
+          <a key={section} href={hash} aria-current={section === here ? "page" : undefined}>
+            {name}
+          </a>
+        ))}
     </>
   );
 }

@@ -75,6 +75,8 @@ export class Player {
   #isActing = false;
   /** Whether another run is being opened. Meanwhile, no scene of the old one is requested. */
   #isOpening = false;
+  /** The number of runs that have been opened. */
+  runs = 0;
   /** Whether time goes on where the branch ends: a trace stops there until it is asked to go on. */
   #goesOn = false;
   #timer = 0;
@@ -109,6 +111,7 @@ export class Player {
       await this.#asking;
       const cursor = await open(this.remote);
       this.#isOpening = false;
+      this.runs++;
       this.notify(null);
       await this.enter(cursor);
     } finally {

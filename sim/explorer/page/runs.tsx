@@ -13,13 +13,18 @@ interface Props {
 
 export function Runs({ onDo, player }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
+  const [showings, setShowings] = useState(0);
+  const show = () => {
+    setShowings(showings + 1);
+    dialog.current?.showModal();
+  };
   const run = (act: () => Promise<void>) => {
     dialog.current?.close();
     onDo(act);
   };
   return (
     <>
-      <button type="button" onClick={() => dialog.current?.showModal()}>
+      <button type="button" onClick={show}>
         Runs
       </button>
       <dialog ref={dialog} aria-label="Runs">
@@ -31,7 +36,8 @@ export function Runs({ onDo, player }: Props) {
         <NewCluster player={player} run={run} />
         <FromFile player={player} run={run} />
         <FromSeed player={player} run={run} />
-        <PassOn player={player} />
+        {/* A link holds one run as it was, so the key drops it when the run may have changed. */}
+        <PassOn key={`${showings} ${player.runs}`} player={player} />
       </dialog>
     </>
   );

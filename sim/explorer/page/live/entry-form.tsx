@@ -1,6 +1,7 @@
 /** One key: its value, which can be changed or removed, and a form for another key. */
 
 import { useEffect, useState } from "preact/hooks";
+import { sentence } from "../../../../host/base/usage-error.js";
 import { withLineEndsOf } from "../../line-ends.js";
 import { describeError, Refused, retryUntilResponse } from "./node.js";
 import { change, type Entry, type Lease, readKey, readLease, sizeOf } from "./store.js";
@@ -9,17 +10,24 @@ const CHANGED = "It has changed meanwhile. Look at it again first.";
 const EDITED = "It has changed since you opened it. Copy what you need, close the key, and open it again.";
 const MIXED = "Not saved: its lines end in different ways, and this form would make them alike. Use metalraft put.";
 
-/**
- * Changes the store.
- * @returns the message for the user; null after a success
- */
-async function attempt(act: () => Promise<boolean>, refused: string): Promise<string | null> {
-  try {
-    return (await act()) ? null : refused;
-  } catch (error) {
-    const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "Outcome unknown";
-    return `${outcome}: ${describeError(error)}.`;
-  }
+/** A form's changes to the store. Its buttons are off during one, or a second click would conflict with the first. */
+function useChanges() {
+  const [isBusy, setBusy] = useState(false);
+  const [remark, setRemark] = useState<string | null>(null);
+  /** Makes a change, and resolves with whether it has succeeded. `refused` is the remark for a conflict. */
+  const attempt = async (act: () => Promise<boolean>, refused: string): Promise<boolean> => {
+    setBusy(true);
+    const failure = await act().then((isDone) => (isDone ? null : refused), describeFailure);
+    setRemark(failure);
+    setBusy(false);
+    return failure === null;
+  };
+  return { attempt, isBusy, remark, setRemark };
+}
+
+function describeFailure(error: unknown): string {
+  const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "Outcome unknown";
+  return sentence(`${outcome}: ${describeError(error)}`);
 }
 
 interface EntryProps {
@@ -33,7 +41,7 @@ interface EntryProps {
 export function EntryForm({ name, onEdit, revision }: EntryProps) {
   const [entry, setEntry] = useState<Entry | null>(null);
   const [text, setText] = useState<string | null>(null);
-  const [remark, setRemark] = useState<string | null>(null);
+  const { attempt, isBusy, remark, setRemark } = useChanges();
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
     // Text that is being edited is not overwritten.
@@ -45,7 +53,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
     return retryUntilResponse(
       () => readKey(name),
       show,
-      (error) => setProblem(`It cannot be read: ${describeError(error)}.`),
+      (error) => setProblem(sentence(`It cannot be read: ${describeError(error)}`)),
     );
   }, [name, revision, text]);
   const edit = (written: string | null) => {
@@ -60,15 +68,11 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
       return;
     }
     const put = { key: name, value, lease: entry.lease };
-    const failed = await attempt(() => change(name, entry.revision, { put }), EDITED);
-    setRemark(failed);
-    if (failed === null) edit(null);
+    if (await attempt(() => change(name, entry.revision, { put }), EDITED)) edit(null);
   };
   const remove = async () => {
     const refused = text === null ? CHANGED : EDITED;
-    const failed = await attempt(() => change(name, entry.revision, { delete: { key: name } }), refused);
-    setRemark(failed);
-    if (failed === null) edit(null);
+    if (await attempt(() => change(name, entry.revision, { delete: { key: name } }), refused)) edit(null);
   };
   return (
     <form
@@ -89,10 +93,10 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
         />
       )}
       <div class="actions">
-        <button type="submit" class="primary" disabled={text === null}>
+        <button type="submit" class="primary" disabled={text === null || isBusy}>
           Save
         </button>
-        <Delete name={name} onDelete={() => void remove()} />
+        <Delete name={name} isBusy={isBusy} onDelete={() => void remove()} />
         <small>{`revision ${entry.revision}, created at ${entry.created}`}</small>
       </div>
       {entry.lease !== undefined && <LeaseNote id={entry.lease} />}
@@ -101,18 +105,29 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
   );
 }
 
+interface DeleteProps {
+  readonly name: string;
+  readonly isBusy: boolean;
+  readonly onDelete: () => void;
+}
+
 /** A button that deletes a key after asking for confirmation. */
-function Delete({ name, onDelete }: { readonly name: string; readonly onDelete: () => void }) {
+function Delete({ isBusy, name, onDelete }: DeleteProps) {
   const [isAsking, setAsking] = useState(false);
+  // The key stays in the list for a moment after its deletion, so the question must go at once.
+  const confirm = () => {
+    setAsking(false);
+    onDelete();
+  };
   return (
     <>
-      <button type="button" class="do" onClick={() => setAsking(!isAsking)}>
+      <button type="button" class="do" disabled={isBusy} onClick={() => setAsking(!isAsking)}>
         {isAsking ? "Keep it" : "Delete"}
       </button>
       {isAsking && (
         <p class="question" role="alert">
           Delete <code>{name}</code>? This cannot be undone.{" "}
-          <button type="button" class="primary danger" onClick={onDelete}>
+          <button type="button" class="primary danger" onClick={confirm}>
             Yes, delete
           </button>
         </p>
@@ -140,11 +155,9 @@ function LeaseNote({ id }: { readonly id: string }) {
 export function NewEntry() {
   const [key, setKey] = useState("");
   const [value, setValue] = useState("");
-  const [remark, setRemark] = useState<string | null>(null);
+  const { attempt, isBusy, remark } = useChanges();
   const add = async () => {
-    const failed = await attempt(() => change(key, null, { put: { key, value } }), "There is such a key already.");
-    setRemark(failed);
-    if (failed !== null) return;
+    if (!(await attempt(() => change(key, null, { put: { key, value } }), "There is such a key already."))) return;
     setKey("");
     setValue("");
   };
@@ -170,7 +183,7 @@ export function NewEntry() {
         aria-label="Value of the new key"
         onInput={(event) => setValue(event.currentTarget.value)}
       />
-      <button type="submit" class="primary">
+      <button type="submit" class="primary" disabled={isBusy}>
         Add
       </button>
       {remark !== null && <p role="alert">{remark}</p>}

@@ -1,6 +1,7 @@
 /** The key browser: a live view of the store, in which keys can be edited. */
 
 import { useEffect, useState } from "preact/hooks";
+import { sentence } from "../../../../host/base/usage-error.js";
 import { NewEntry } from "./entry-form.js";
 import { FolderRow, KeyRow, nameOf } from "./key-row.js";
 import { describeError, type Login, Refused, retryUntilResponse } from "./node.js";
@@ -80,13 +81,13 @@ export function Keys({ commit, count, onSignIn }: Props) {
       <Path prefix={prefix} onOpen={setPrefix} />
       {denial !== null && (
         <>
-          <p class="hint">{`${denial}. Enter above how yours begin.`}</p>
+          <p class="hint">{`${sentence(denial)} Enter above how yours begin.`}</p>
           <button type="button" class="do" onClick={() => setLeaving(true)}>
             Sign in as somebody else
           </button>
         </>
       )}
-      {problem !== null && <p class="hint">{`The keys cannot be read: ${problem}.`}</p>}
+      {problem !== null && <p class="hint">{sentence(`The keys cannot be read: ${problem}`)}</p>}
       {listing?.keys.length === 0 && listing.folders.length === 0 && (
         <p class="hint">{prefix === "" ? "No key yet." : "No key begins like that."}</p>
       )}

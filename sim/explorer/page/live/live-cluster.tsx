@@ -1,6 +1,7 @@
 /** The running cluster of the node that serves the page. */
 
 import { useState } from "preact/hooks";
+import { sentence } from "../../../../host/base/usage-error.js";
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { type Health, healthOf } from "../../health.js";
 import { Cluster } from "../cluster/cluster.js";
@@ -58,7 +59,7 @@ function alarmOf(problem: string, lacksQuorum: boolean): Health {
     const detail = "The cluster's health is unknown, and this page is out of date. Try the address of another member.";
     return { level: "alarm", headline: problem, detail };
   }
-  const detail = `Writes fail here. ${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`;
+  const detail = sentence(`Writes fail here. ${problem.charAt(0).toUpperCase()}${problem.slice(1)}`);
   return { level: "alarm", headline: "This node reaches no majority: no quorum", detail };
 }
 

@@ -2,6 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import * as v from "#included/valibot";
+import { sentence } from "../../../../host/base/usage-error.js";
 import { CLUSTER_PATH, type ClusterBody, clusterSchema } from "../../../../host/server/cluster/cluster-body.js";
 import { ask, describeError, Refused } from "./node.js";
 
@@ -59,7 +60,7 @@ export function useCluster({ attempt }: User): Polled {
           return;
         }
         const lacksQuorum = error instanceof Refused && error.reason === "no leader";
-        const problem = lacksQuorum ? error.message : `This page has lost its node: ${describeError(error)}.`;
+        const problem = lacksQuorum ? error.message : sentence(`This page has lost its node: ${describeError(error)}`);
         setPolled(({ looks }) => ({ ...NOTHING, looks, problem, lacksQuorum }));
       }
       timer = window.setTimeout(() => void go(), INTERVAL);

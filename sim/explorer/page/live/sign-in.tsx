@@ -1,6 +1,7 @@
 /** The sign-in form, for a cluster with users. */
 
 import { useState } from "preact/hooks";
+import { sentence } from "../../../../host/base/usage-error.js";
 import type { Login } from "./node.js";
 
 interface Props {
@@ -22,7 +23,7 @@ export function SignIn({ onSignIn, reason }: Props) {
       }}
     >
       <h2>Sign in</h2>
-      <p class="hint">{`${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`}</p>
+      <p class="hint">{sentence(`${reason.charAt(0).toUpperCase()}${reason.slice(1)}`)}</p>
       <label>
         User
         <input

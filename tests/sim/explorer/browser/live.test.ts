@@ -1,7 +1,7 @@
 /** The page of a running cluster. */
 
 import { join } from "node:path";
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { expect, test } from "vitest";
 import { CliProcess, eventually, QUICK, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
@@ -60,6 +60,7 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
   expect(await page.getByRole("button", { name: /^many/ }).count()).toBe(1);
 
   await keepWhatIsWritten(page, url);
+  await changeOnceForTwoClicks(page);
   await keepTheRun(page);
 
   // Node 1 serves the page. The others hang: one that ended would be restarted.
@@ -109,7 +110,36 @@ async function keepWhatIsWritten(page: Page, url: string): Promise<void> {
   expect(await page.getByText("The keys cannot be read").count()).toBe(0);
 }
 
-/** The simulated run is still there after a look at the cluster. */
+/** A double-click sends one change, and a failure is one sentence. */
+async function changeOnceForTwoClicks(page: Page): Promise<void> {
+  const held: Route[] = [];
+  await page.route("**/v1/txn", (route) => void held.push(route));
+  const clickTwice = async (name: string) => {
+    await page.getByRole("button", { name, exact: true }).dblclick();
+    // This request follows any that the clicks have made.
+    await page.evaluate('fetch("livez").then(() => undefined)');
+    await expect.poll(() => held.length).toBe(1);
+    return held.pop() as Route;
+  };
+  await page.getByLabel("Keys that begin with").fill("twice");
+  await page.getByLabel("New key", { exact: true }).fill("twice");
+  const json = { error: "no leader", message: "is a quorum up?", definite: true };
+  await (await clickTwice("Add")).fulfill({ status: 503, json });
+  await page.getByText("Not done: is a quorum up?", { exact: true }).waitFor();
+  await expect.poll(() => explorer().problems.splice(0).join()).toMatch(/^[^,]*status of 503[^,]*$/);
+  await (await clickTwice("Add")).continue();
+  await page.getByRole("button", { name: /^twice/ }).click();
+  await page.getByLabel("Value of twice").fill("2");
+  await (await clickTwice("Save")).continue();
+  await page.getByText("set 2 times").waitFor();
+  await page.getByRole("button", { name: "Delete" }).click();
+  await (await clickTwice("Yes, delete")).continue();
+  await page.getByText("No key begins like that.").waitFor();
+  expect([held, await page.getByRole("region", { name: "Keys" }).getByRole("alert").count()]).toEqual([[], 0]);
+  await page.unroute("**/v1/txn");
+}
+
+/** The simulated run is still there after a look at the cluster. So is one that came from a link. */
 async function keepTheRun(page: Page): Promise<void> {
   await page.getByRole("link", { name: "Simulator" }).click();
   await elect(page);
@@ -120,7 +150,21 @@ async function keepTheRun(page: Page): Promise<void> {
   await page.getByText("All 3 members answer.").waitFor();
   await page.goBack();
   await page.locator(".entry.committed", { hasText: "mine=1" }).first().waitFor();
+  await page.getByRole("button", { name: "Runs" }).click();
+  await page.getByRole("button", { name: "Make a link" }).click();
+  const link = await page.getByLabel("Link").inputValue();
+  await page.keyboard.press("Escape");
   await page.getByRole("link", { name: "Cluster" }).click();
+
+  const shared = await explorer().visit(link);
+  const entry = shared.locator(".entry", { hasText: "mine=1" }).first();
+  await entry.waitFor();
+  await shared.getByRole("link", { name: "Cluster" }).click();
+  await shared.getByText("All 3 members answer.").waitFor();
+  await shared.getByRole("link", { name: "Simulator" }).click();
+  await expect.poll(() => shared.url()).toBe(link);
+  await entry.waitFor();
+  await shared.context().close();
 }
 
 /** Gives a cluster its first user, who may do everything. */

@@ -105,6 +105,27 @@ test("a link replays a scenario", async () => {
   await again.context().close();
 });
 
+test("the dialog shows no link of an earlier run, or of an earlier moment", async () => {
+  const page = await explorer().open("#nodes=3");
+  const link = page.getByLabel("Link");
+  const makeLink = async () => {
+    await page.getByRole("button", { name: "Make a link" }).click();
+    await link.waitFor();
+  };
+  await elect(page);
+  await page.getByRole("button", { name: "Runs" }).click();
+  for (const name of ["Close", "1 node"]) {
+    await makeLink();
+    await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+    await page.getByRole("button", { name: "Runs" }).click();
+    await link.waitFor({ state: "detached" });
+  }
+  await makeLink();
+  await page.evaluate('location.hash = "#nodes=5"');
+  await link.waitFor({ state: "detached" });
+  await page.context().close();
+});
+
 test("a link of the guide to Raft opens its situation, which waits after each step", async () => {
   const page = await explorer().open("#situation=reads");
   const card = page.getByRole("region", { name: "Situation" });
