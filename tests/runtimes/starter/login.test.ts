@@ -328,16 +328,23 @@ it("logs, backups and notices hold no password, link, token or cookie", async ()
   expect(await statuses(unsigned)).toEqual([401, 401, 401]);
 });
 
-it("a restore brings sessions back; endSessions or a new SECRET ends them, and keeps the passwords", async () => {
+it("a restore, endSessions or a new SECRET ends the sessions, and keeps the passwords", async () => {
   const { terminal } = site();
   const signIn = async () => (await site().auth(2, "sign-in/email", user("zoe", NEW_PASSWORD))).cookie;
-  const cookie = await signIn();
+  const restored = await signIn();
+  await site().auth(1, "request-password-reset", user("dan"));
   await terminal.run(`npm run metalraft -- backup site.backup --node ${site().admin(1)}`);
-  await site().call(1, "commands/signOut", cookie);
+  await site().call(1, "commands/signOut", restored);
   await site().stop(IDS);
   await terminal.run("rm -r data");
   await site().start(IDS, "RESTORE=site.backup WEBHOOK=");
-  expect(await statuses(cookie)).toEqual([200, 200, 200]);
+  expect(await statuses(restored)).toEqual([401, 401, 401]);
+  expect(await sql("SELECT id FROM verification")).toEqual([]);
+  const cookie = await signIn();
+  await site().auth(1, "request-password-reset", user("dan"));
+  await site().stop([3]);
+  await site().start([3], "RESTORE=site.backup WEBHOOK=");
+  expect(await statuses(cookie), "a restart with the same settings").toEqual([200, 200, 200]);
   await terminal.run(snippet("login", "endSessions").replace("127.0.0.1:8201", site().admin(1)));
   expect(await statuses(cookie)).toEqual([401, 401, 401]);
   expect(await sql("SELECT id FROM verification")).toEqual([]);

@@ -3,9 +3,16 @@ const VIEWS = ["sign-in", "reset", "account"] as const;
 const token = new URLSearchParams(location.hash.slice(1)).get("reset") ?? undefined;
 const say = (text: string) => document.getElementById("notice")?.replaceChildren(text);
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const MESSAGES: Record<string, string> = {
+  INVALID_TOKEN: "This link is no longer valid. Go back, and ask for a new one.",
+  // These are Better Auth's default limits.
+  PASSWORD_TOO_SHORT: "The password must have at least 8 characters.",
+  PASSWORD_TOO_LONG: "The password may have at most 128 characters.",
+};
+let shownUserId: string | undefined;
 addEventListener("hashchange", () => location.hash.startsWith("#reset=") && location.reload());
 
-export function showView(view: (typeof VIEWS)[number], notice = "") {
+function showView(view: (typeof VIEWS)[number], notice = "") {
   for (const id of VIEWS) document.getElementById(id)?.toggleAttribute("hidden", id !== view);
   say(notice);
 }
@@ -18,8 +25,8 @@ async function request(route: string, body?: object, pause = 50): ReturnType<Res
   if ((!response || response.status >= 500) && pause < 5000)
     return sleep(pause).then(() => request(route, body, 2 * pause));
   const error = await response?.json().catch(() => undefined);
-  if (error?.code === "INVALID_TOKEN") throw new Error("This link is no longer valid. Go back, and ask for a new one.");
-  throw new Error(error?.message?.replace(/^\[.*?] /, "") ?? "The server is unavailable. Please try again.");
+  const message = MESSAGES[error?.code] ?? error?.message?.replace(/^\[.*?] /, "");
+  throw new Error(message ?? "The server is unavailable. Please try again.");
 }
 
 async function submit({ form, value: route }: HTMLButtonElement) {
@@ -39,12 +46,23 @@ for (const form of document.querySelectorAll<HTMLFormElement>(".login"))
     button.disabled = false;
   };
 
+/** All tabs share one cookie. With this header, `authorize` refuses a call if another tab has changed the user. */
+export const loginHeaders = () => ({ "x-shown-user": shownUserId });
+
+/** Shows the form for signing in, or the page of the user who has signed in meanwhile. */
+export async function showSignedOut() {
+  showView("sign-in", "You are signed out.");
+  const session = await request("get-session").catch(() => null);
+  if (session && session.user.id !== shownUserId) location.reload();
+}
+
 /** Returns the user who is signed in, or shows a form that reloads the page after the sign-in. */
 export async function currentUser(): Promise<{ email: string } | undefined> {
   const session = token ? null : await request("get-session").catch(() => say("Connecting…"));
   if (session === undefined) return sleep(2000).then(currentUser);
   // This route renews the session. Calls and live queries do not, because `authorize` cannot set a cookie.
   if (session) setInterval(() => request("get-session").catch(console.warn), 3_600_000);
+  shownUserId = session?.user.id;
   showView(session ? "account" : token ? "reset" : "sign-in");
   // Better Auth comes back with this parameter if a link in a mail has failed, or a sign-in at an OAuth provider.
   const error = new URLSearchParams(location.search).get("error");

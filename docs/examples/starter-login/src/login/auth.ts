@@ -55,7 +55,9 @@ export function createLogin(replica: Replica<typeof machine>, { secret, url, isL
   // The caller goes into the log, so it is the session's id and not its cookie.
   async function authorize({ headers }: Request) {
     const found = await auth.api.getSession({ headers, query: { disableRefresh: true } });
-    return found ? { session: found.session.id } : undefined;
+    const shownUser = headers.get("x-shown-user"); // See loginHeaders in page/login.ts.
+    if (!found || (shownUser && shownUser !== found.user.id)) return undefined;
+    return { session: found.session.id };
   }
   return { auth, authorize, decrypt };
 }
