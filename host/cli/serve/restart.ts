@@ -24,6 +24,18 @@ export interface IdentityFlags extends Partial<TransportFlags>, NodeTlsFlags, Tr
 }
 
 /**
+ * The record for a start with `--tls-mode off`, which is the only way to drop the recorded TLS settings.
+ * @throws {UsageError} if the flags still ask for TLS, which would return as soon as the mode is left out
+ */
+export function withoutTls(flags: NodeTlsFlags, said: NodeRecord | undefined): NodeRecord | undefined {
+  if (asksForTls(flags))
+    throw new UsageError(`--tls-mode off turns TLS off: remove --secret-file, ${SECRET_VARIABLE}, --certs and --ca`);
+  if (said?.start === undefined) return said;
+  const { tls: _, ...start } = said.start;
+  return { ...said, start };
+}
+
+/**
  * The node's identity, by its flags and else by its directory.
  * @throws {UsageError} when neither says it
  */

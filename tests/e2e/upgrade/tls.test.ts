@@ -122,6 +122,21 @@ test("a server joins a cluster that is one step ahead of it or behind it", async
   expect(withoutSecret).toMatchObject({ code: 1, stderr: expect.stringContaining("set METALRAFT_SECRET again") });
 });
 
+test("a server turns TLS off only with --tls-mode off, and remembers that", async () => {
+  const cluster = await ServeCluster.growing();
+  const env = { METALRAFT_SECRET: SECRET };
+  await cluster.start(1, { flags: ["--tls-mode", "accept"], env });
+  await cluster.end(1, "SIGTERM");
+  const serve = ["serve", "--data", cluster.data(1)];
+  expect((await runCli([...serve, "--insecure"])).stderr).toContain("set METALRAFT_SECRET again");
+  expect((await runCli([...serve, "--tls-mode", "off"], { env })).stderr).toContain("remove --secret-file");
+  for (const flags of [["--tls-mode", "off"], []]) {
+    await cluster.start(1, { flags });
+    expect(await cluster.http.send(cluster.port(1), "GET", "/v1/status")).toMatchObject({ status: 200 });
+    await cluster.end(1, "SIGTERM");
+  }
+});
+
 function startList({ defineMachine, startReplica }: typeof present, options: present.ReplicaOptions) {
   const list = defineMachine({
     name: "list",
