@@ -38,7 +38,7 @@ const PROGRAM = `
   const onNotice = ({ kind, message }) => appendFileSync("notices", kind + ": " + message + "\\n");
   const replica = await startReplica(savings, { id, data: "data/" + id, members, onNotice });
   const listen = ["127.0.0.1:8201", "127.0.0.1:8202", "127.0.0.1:8203"][id - 1];
-  await serveReplica(replica, { listen, calls: ["correctEmail", "plan", "plans"] });
+  await serveReplica(replica, { listen, admin: true, calls: ["correctEmail", "plan", "plans"] });
   process.once("SIGTERM", () => replica.stop().then(() => process.exit()));`;
 
 exhaustiveTest("a rolling upgrade splits a SQLite cluster, and resync mends it", { timeout: 300_000 }, async () => {

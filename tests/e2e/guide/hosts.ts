@@ -30,7 +30,8 @@ const SERVER = `
   ${readFileSync(join(ROOT, "docs/examples/starter/src/settings.ts"), "utf8")}
   const replica = await startReplica(bank, settings.replica);
   createServer(callHandler(replica, { prefix: "/api", calls: true, authorize: () => true }).node).listen(settings.http);
-  await serveReplica(replica, { ...settings.admin, calls: "correctEmail" in bank.commands && ["correctEmail"] });
+  const calls = "correctEmail" in bank.commands && ["correctEmail"];
+  await serveReplica(replica, { ...settings.admin, admin: true, calls });
   process.on("SIGTERM", () => replica.stop().then(() => process.exit()));`;
 
 /** The guide's environment file, for another of the three members. */

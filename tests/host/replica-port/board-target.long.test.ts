@@ -37,6 +37,7 @@ it("a member joins through a follower, stays a learner, and serves calls, probes
   const leader = await eventually("a leader", () => first.node.status.leader || undefined);
   const served = await serveReplica(await start(3, { join: address(3 - leader) }), {
     listen: "127.0.0.1:0",
+    admin: true,
     calls: true,
   });
   onTestFinished(() => served.stop());
