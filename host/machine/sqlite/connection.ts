@@ -111,9 +111,9 @@ export class Connection<Database extends SqliteDatabase> {
     });
     // These are of Bun.
     this.#wrapSql("run", (text, call, parameters) => {
-      // An older Bun hides the error of a script's BEGIN, so programs that rely on it need a savepoint in its place.
-      if (!this.#isWriting || (splitsScripts && text.includes(";"))) return this.#exec(text, call);
       if (parameters.length > 0) this.pinned?.check(text, parameters);
+      // An older Bun hides the error of a script's BEGIN, so programs that rely on it need a savepoint in its place.
+      if (!this.#isEarlierEntry || (splitsScripts && text.includes(";"))) return this.#exec(text, call);
       return this.#guardScript(this.#describe(text), text, call);
     });
     if (hasOwnQuery(db))
@@ -277,6 +277,11 @@ export class Connection<Database extends SqliteDatabase> {
     return this.scope !== undefined && !(this.scope instanceof QueryScope);
   }
 
+  /** Whether an entry is running under the rules before `Pin.isExact`. */
+  get #isEarlierEntry(): boolean {
+    return this.#isWriting && this.pinned?.overrides.pin?.isExact !== true;
+  }
+
   /** Whether the application is using a connection that it has kept, outside of any handler. */
   get #isStray(): boolean {
     return this.scope === undefined && this.#refusesStrays;
@@ -330,8 +335,7 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Like {@link #admit}, for the methods whose SQL reaches the driver unchanged in earlier entries. */
   #admitIfExact(text: string): Sql {
-    const isEarlier = this.#isWriting && this.pinned?.overrides.pin?.isExact !== true;
-    return isEarlier ? this.#describe(text) : this.#admit(text);
+    return this.#isEarlierEntry ? this.#describe(text) : this.#admit(text);
   }
 
   #admit(text: string): Sql {

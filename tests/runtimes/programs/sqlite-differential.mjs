@@ -277,7 +277,7 @@ async function checkRules(options) {
       "4",
       `${label}: each command takes effect once: ${outcomes}`,
     );
-    if (runsAll && !/^(run|for of)$|\.(iterate|raw)$/.test(label)) {
+    if (runsAll && !/(for of|iterate|raw)$/.test(label)) {
       await run("BEGIN", add, "ROLLBACK", "BEGIN IMMEDIATE", add, "COMMIT");
       assert.equal(await read("SELECT count(*) AS n FROM counts"), "5", `${label}: transactions become savepoints`);
     }
