@@ -61,6 +61,24 @@ async function checkReplay() {
     assert.ok(seconds * 1000 >= begun - 1 && seconds * 1000 <= Date.now() + 1, `${seconds}`);
 }
 
+/** Each release and each runtime must draw these values, also from the pool of a long statement. */
+async function checkDraws() {
+  const library = import.meta.resolve("metalraft");
+  const { Pin } = await import(new URL("machine/pin.js", library));
+  const drawn = [];
+  for (const isExact of [false, true]) {
+    const { close, durability, state } = await machineOf(LIST).openStore({ id: 1, directory: async () => undefined });
+    await durability.transaction(1, () => {
+      durability.isolation.pin(new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 0 }, "command", isExact));
+      const draw = `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000),
+        r AS MATERIALIZED (SELECT random() AS v FROM n) SELECT count(DISTINCT v) || ' ' || max(v) AS v FROM r`;
+      drawn.push(state.prepare(draw).get().v);
+    });
+    await close();
+  }
+  assert.deepEqual(drawn, ["2000 9196537757903647407", "2000 9174824990446497688"]);
+}
+
 async function checkClock({ all, replica }) {
   const calls = (now) => [
     ...["date", "time", "datetime", "julianday", "unixepoch"].map((name) => `${name}(${now})`),
@@ -228,6 +246,7 @@ async function checkDoubleQuotes() {
 }
 
 await checkReplay();
+await checkDraws();
 const member = await start(machineOf(LIST));
 assert.equal((await member.all("SELECT DISTINCT id FROM tasks")).length, 2);
 for (const check of [checkClock, checkResults, checkStoredCalls]) await check(member);

@@ -3,7 +3,7 @@
  * it. No driver can remove a function, so queries pass through them too, and get the real values.
  */
 
-import { randomFillSync } from "node:crypto";
+import { createHash, randomFillSync } from "node:crypto";
 import type { Pin } from "../../pin.js";
 import { type Queryable, type SqliteDatabase, selectNumber, selectRows, selectValue, valuesOf } from "../driver.js";
 import { computeCommon } from "./common-dates.js";
@@ -16,6 +16,9 @@ const ALL_FUNCTIONS = [...DATE_FUNCTIONS.keys(), ...Object.keys(KEYWORDS), "rand
 const EXACT = { useBigIntArguments: true, safeIntegers: true };
 /** SQLite's default limit of a blob. */
 const MAX_BLOB_BYTES = 1_000_000_000;
+/** A statement draws this many integers one by one. Each takes twenty times as long as in SQLite, so a pool follows. */
+const SINGLE_DRAWS = 16;
+const POOL_BYTES = 4096;
 const LOWEST_INTEGER = -(2n ** 63n);
 /** Matches the words for the clock and the time zone. SQLite reads a text only up to a NUL. */
 const IMPURE_WORD = /^(now|subsec|subsecond|localtime|utc)(\0|$)/i;
@@ -55,6 +58,9 @@ export class Overrides {
   #hasRead = false;
   /** The real time of the running statement, which must not change between its rows. */
   #realNow: number | undefined;
+  /** The number of integers that the running statement has drawn, and the bytes for its next ones. */
+  #draws = 0;
+  #pool: DataView | undefined;
   #scratch: SqliteDatabase | undefined;
   /** By name and by the number of arguments, the statements that compute SQLite's own functions. */
   readonly #originals = new Map<string, Original[]>();
@@ -76,11 +82,13 @@ export class Overrides {
   set pin(pin: Pin | undefined) {
     this.#pin = pin;
     this.#hasRead = false;
+    this.#draws = 0;
   }
 
   beginStatement(): void {
     this.#realNow = undefined;
     this.isRefusing = false;
+    this.#draws = 0;
   }
 
   /** Whether `julianday` returns integers for good, as earlier entries need it. No driver can remove a function. */
@@ -115,8 +123,7 @@ export class Overrides {
       if (name !== "julianday" || !this.#lacksReals) this.#overrideDate(name);
     this.overrideKeywords(false);
     override("random", {}, () => {
-      const isReal = this.#pin === undefined && this.surroundings === undefined;
-      const value = isReal ? drawInteger() : new DataView(this.#bytes("random()", 8).buffer).getBigInt64(0);
+      const value = this.#drawInteger();
       // As in SQLite, the result is never the lowest integer, whose abs() overflows.
       return value === LOWEST_INTEGER ? 0n : value;
     });
@@ -186,6 +193,18 @@ export class Overrides {
     return this.#realNow;
   }
 
+  /** With a pin, these values are a format, like the pin's own. */
+  #drawInteger(): bigint {
+    const pooled = this.#pin?.isExact === false ? -1 : this.#draws++ - SINGLE_DRAWS;
+    if (pooled < 0) return new DataView(this.#bytes("random()", 8).buffer).getBigInt64(0);
+    const at = (8 * pooled) % POOL_BYTES;
+    if (at === 0) {
+      const bytes = createHash("shake256", { outputLength: POOL_BYTES }).update(this.#bytes("random()", 32)).digest();
+      this.#pool = new DataView(bytes.buffer, bytes.byteOffset);
+    }
+    return (this.#pool as DataView).getBigInt64(at);
+  }
+
   #bytes(source: string, length: number): Uint8Array {
     return (
       this.#pin?.bytes("sql", length) ??
@@ -230,15 +249,6 @@ export class Overrides {
     statement.safeIntegers?.(true);
     return statement;
   }
-}
-
-/** Real random integers. Asking the system for each would take thirty times as long as SQLite's own function. */
-const pool = new BigInt64Array(512);
-let pooled = 0;
-
-function drawInteger(): bigint {
-  if (pooled === 0) pooled = randomFillSync(pool).length;
-  return pool[--pooled] as bigint;
 }
 
 /** The word for the clock or the time zone that a value is. SQLite also reads a blob as text. */
