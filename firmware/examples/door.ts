@@ -1,6 +1,6 @@
 // A door with a card reader: 48 badges with roles, opening hours for each role, a lock that closes by itself, a door contact,
 // and the last 16 swipes.
-import { NEVER, now } from "metalraft/machine";
+import { hasDate, NEVER, now } from "metalraft/machine";
 
 enum Role {
   Blocked,
@@ -13,6 +13,7 @@ enum Access {
   UnknownBadge,
   Blocked,
   Closed,
+  NoDate,
 }
 
 class Badge {
@@ -80,6 +81,8 @@ function accessOf(uid: u64): Access {
   if (slot < 0) return Access.UnknownBadge;
   const role = badges[slot].role;
   if (role == Role.Blocked) return Access.Blocked;
+  // After a power cut, the time is a guess until the date returns. A role without closing hours needs no date.
+  if (!hasDate()) return hours[role].until - hours[role].from == 1440 ? Access.Granted : Access.NoDate;
   const minute = <u16>((now() / 60_000) % 1440);
   return minute >= hours[role].from && minute < hours[role].until ? Access.Granted : Access.Closed;
 }

@@ -8,9 +8,6 @@
 
 /* The origin and the machine's digest. More follows if the sender keeps an identity. */
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
-#define KEEPS_IDENTITY 1u
-#define CLOCK_IS_SETTLED 2u
-#define ENDS_WITH_ROOM 4u
 #define AT_TIMES (HELLO_BYTES + 1u)
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
@@ -41,8 +38,7 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   uint8_t payload[MR_HELLO_BYTES];
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
-  mr_clock_show(node, payload + AT_TIMES);
-  payload[HELLO_BYTES] = KEEPS_IDENTITY | ENDS_WITH_ROOM | (mr_clock_is_settled(node) ? CLOCK_IS_SETTLED : 0);
+  payload[HELLO_BYTES] = MR_HELLO_KEEPS_IDENTITY | MR_HELLO_ENDS_WITH_ROOM | mr_clock_show(node, payload + AT_TIMES);
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
@@ -82,7 +78,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
-  const int has_room = rpc->length >= AT_TIMES + MR_ROOM_BYTES && (rpc->payload[HELLO_BYTES] & ENDS_WITH_ROOM) != 0;
+  const int has_room = rpc->length >= AT_TIMES + MR_ROOM_BYTES && (rpc->payload[HELLO_BYTES] & MR_HELLO_ENDS_WITH_ROOM);
   const uint32_t room = has_room ? mr_get_u32(rpc->payload + rpc->length - MR_ROOM_BYTES) / ROOM_UNIT : UINT16_MAX;
   hello->room = (uint16_t)(room < UINT16_MAX ? room : UINT16_MAX);
   mr_version_compare(node, rpc->payload + 4, rpc->length >= AT_FILES ? rpc->payload + AT_NEXT : NULL, hello);
@@ -90,7 +86,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   if (rpc->length >= AFTER_FILES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
   if (matches(node, hello)) {
     hello->is_reported = 0;
-    if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES, rpc->payload[HELLO_BYTES] & CLOCK_IS_SETTLED);
+    if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES, rpc->payload[HELLO_BYTES]);
   }
   if (!rpc->is_response) send_hello(node, mr_wire_response(node, rpc, METALRAFT_STATUS_OK));
 }
@@ -144,8 +140,6 @@ int mr_hello_has_next_machine(mr_node *node, uint32_t peer) { return entry_of(no
 uint32_t mr_hello_version(mr_node *node, uint32_t peer) { return entry_of(node, peer)->version; }
 
 uint32_t mr_hello_room(const mr_node *node, uint32_t peer) {
-  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
-    if (node->hellos[i].id == peer) return node->hellos[i].room * ROOM_UNIT;
-  }
-  return 0;
+  const mr_hello *hello = mr_node_hello(node, peer);
+  return hello == NULL ? 0 : hello->room * ROOM_UNIT;
 }

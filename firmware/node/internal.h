@@ -24,9 +24,22 @@ static inline metalraft_plan *mr_node_core_plan(mr_node *node) {
   return (metalraft_plan *)((uintptr_t)node->core.state + METALRAFT_ALIGN8(METALRAFT_NODE_SIZE));
 }
 
+/* The member at a position of the configuration in force. */
+static inline const uint8_t *mr_node_member_at(const mr_node *node, uint32_t position) {
+  return mr_configuration_at(mr_node_configuration(node), position);
+}
+
 /* The member of the configuration in force that has this id; NULL if there is none. */
 static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
   return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);
+}
+
+/* A peer's entry among the hellos; NULL if it has none. */
+static inline const mr_hello *mr_node_hello(const mr_node *node, uint32_t id) {
+  for (const mr_hello *hello = node->hellos; hello < node->hellos + MR_NODE_PEERS; hello++) {
+    if (hello->id == id) return hello;
+  }
+  return NULL;
 }
 
 /* Whether the leader's log is known to contain all entries that are committed here. */
@@ -52,6 +65,9 @@ static inline const mr_versions *mr_machine_versions(const mr_node *node) {
 #define MR_ORIGIN_FINAL UINT32_C(0x8000)
 
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
+
+/* The flags of a hello. */
+enum { MR_HELLO_KEEPS_IDENTITY = 1, MR_HELLO_IS_SETTLED = 2, MR_HELLO_ENDS_WITH_ROOM = 4, MR_HELLO_IS_DATE = 8 };
 
 /* The times, the files and the log's room in a hello, and its longest payload (rpc.h). */
 #define MR_CLOCK_BYTES 16u
@@ -90,12 +106,11 @@ void mr_clock_advance(mr_node *node);
 uint64_t mr_clock_now(mr_node *node);
 /* Lets a clock that has resumed settle. */
 void mr_clock_tick(mr_node *node);
-/* Whether this node's own clock is settled, and whether it has yet to hear the clock of a new leader. */
-int mr_clock_is_settled(const mr_node *node);
+/* Whether this node has yet to hear the clock of a new leader. */
 int mr_clock_awaits_leader(const mr_node *node);
-/* Write and read the times in a hello. */
-void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]);
-void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES], int is_settled);
+/* Write and read the times in a hello, and the clock's bits among its flags. */
+uint8_t mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]);
+void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES], uint8_t flags);
 /* Proposes a command to the core, and stamps it if it has an envelope. */
 int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length);
 
@@ -167,7 +182,7 @@ int mr_origin_is_shared(const mr_node *node, const mr_hello *hello);
 int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length);
 /* Makes the identity final when that is due. */
 void mr_origin_tick(mr_node *node);
-/* False for an empty log beside a member with a final identity: this node could win only with the votes of other erased boards. */
+/* False for an empty log, unless all members have shown that the cluster is new. Logs once what the node waits for. */
 int mr_origin_may_campaign(mr_node *node);
 
 /* machine/needs.c */

@@ -6,7 +6,7 @@
 void mr_members_locate(mr_node *node) {
   mr_routes_update(node);
   for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint32_t id = mr_member_id(mr_configuration_at(mr_node_configuration(node), i));
+    const uint32_t id = mr_member_id(mr_node_member_at(node, i));
     /* So that the first message finds a session, or a peer that knows this node. */
     if (id != node->options.plan.id) mr_hello_send(node, id);
   }
@@ -19,7 +19,7 @@ static int copy_configuration(mr_node *node) {
   uint8_t *end = node->core.inbox + METALRAFT_CONFIGURATION_SIZE;
   memcpy(node->core.inbox, mr_node_configuration(node), METALRAFT_CONFIGURATION_SIZE);
   for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint8_t *member = mr_configuration_at(mr_node_configuration(node), i);
+    const uint8_t *member = mr_node_member_at(node, i);
     const uint8_t *located = mr_node_located(node, member);
     if (mr_member_address_length(located) > node->options.plan.address_bytes) located = member;
     memcpy(end, located, mr_member_size(located));

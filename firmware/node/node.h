@@ -107,8 +107,6 @@ typedef struct mr_pending {
 
 typedef enum mr_peer_kind {
   MR_PEER_UNKNOWN,
-  /* No peer has this kind. The name and the values after it are part of the stable interface. */
-  MR_PEER_LEGACY,
   /* A program whose transport has no place for an identity. */
   MR_PEER_KEEPS_NONE,
   MR_PEER_KEEPS_IDENTITY
@@ -324,6 +322,8 @@ typedef struct mr_node {
   struct {
     uint64_t offset;
     int is_set;
+    /* Whether it was set to the date, and has run since. Such a clock is settled. */
+    int is_date;
     /* When it is settled, on the platform's clock; UINT64_MAX until the node has caught up. */
     uint64_t settles_at;
     /* The last term in which it was set by a leader. */
@@ -339,7 +339,7 @@ typedef struct mr_node {
   uint32_t unwritten_bytes;
   int needs_room;
   int configuration_changed;
-  /* Requests for votes that were not sent, because the log is empty and the cluster is bootstrapped. */
+  /* Requests for votes that were not sent, because the log is empty (origin.c). */
   uint32_t withheld_votes;
   /* Why the last datagram was dropped. */
   const char *drop_reason;
@@ -402,8 +402,8 @@ int32_t mr_node_create(mr_node *node, const char *own_address, mr_node_done *don
 /* Queries the machine as it is on this node, and returns its code. */
 int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);
 
-/* False after a power cut of the whole cluster, until it knows the date or has run for ten seconds. Until then, the state may show a
- * short timer as running that has long ended. */
+/* False while the state may show a timer as running that has long ended: after a power cut of the whole cluster, until
+ * it knows the date or its timers have ended (machine/clock.c). */
 int mr_node_is_time_settled(const mr_node *node);
 
 /* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the

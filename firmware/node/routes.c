@@ -82,7 +82,7 @@ void mr_routes_update(mr_node *node) {
   node->is_joining = 0;
   forget_outdated(node);
   for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint8_t *member = mr_configuration_at(mr_node_configuration(node), i);
+    const uint8_t *member = mr_node_member_at(node, i);
     const uint32_t id = mr_member_id(member);
     mr_route *route = route_of(node, 0);
     if (id == node->options.plan.id || route_of(node, id) != NULL) continue;

@@ -66,10 +66,14 @@ static uint32_t take_number(mr_wasm_span *from, uint32_t base) {
   return number;
 }
 
-/* Boards read only the first two fields of the schema's JSON. */
+/* Boards read only the fields before the variables in the schema's JSON. */
 static void read_schema(mr_wasm_file *file, mr_wasm_span json) {
   if (take_text(&json, "{\"version\":")) file->version.number = take_number(&json, 10);
   if (take_text(&json, ",\"origin\":\"")) file->version.lineage = take_number(&json, 16);
+  while (json.length > 0 && !take_text(&json, "\"timers\":[")) take(&json, 1);
+  uint32_t quotes = 0;
+  while (json.length > 0 && *json.bytes != ']') quotes += *take(&json, 1).bytes == '"';
+  file->timer_count = quotes / 2;
 }
 
 static uint32_t requested_stack(mr_wasm_span notes) {
@@ -150,8 +154,8 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
     }
   }
   if (file->format == 1) file->state_bytes = file->memory_bytes - MR_WASM_STATE;
-  return (file->format == 1 || file->format == 2) && file->state_bytes > 0 && file->state_bytes <= MAX_STATE_BYTES &&
-         MR_WASM_STATE + file->state_bytes <= file->memory_bytes;
+  return file->format >= 1 && file->format <= MR_WASM_DATE_FORMAT && file->state_bytes > 0 &&
+         file->state_bytes <= MAX_STATE_BYTES && MR_WASM_STATE + file->state_bytes <= file->memory_bytes;
 }
 
 uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t length) {

@@ -8,6 +8,8 @@
 
 /* The address of a machine's state in its memory. */
 #define MR_WASM_STATE 1312u
+/* The format of a machine that can tell the date from a guessed time. It is the latest. */
+#define MR_WASM_DATE_FORMAT 3u
 
 typedef struct mr_wasm_span {
   const uint8_t *bytes;
@@ -21,6 +23,7 @@ typedef struct mr_wasm_file {
   uint32_t format;
   uint32_t memory_bytes;
   uint32_t state_bytes;
+  uint32_t timer_count;
   /* The stack that the notes request for WAMR's fast interpreter; 0 if the default is enough. */
   uint32_t stack_bytes;
   /* Without the custom sections. */

@@ -30,6 +30,8 @@ enum {
   /* In the state of a typed machine. */
   STATE_TIME = 0,
   STATE_DUE = 8,
+  STATE_TIMERS = 504,
+  TIMER_BYTES = 24,
   COPY_BYTES = 6
 };
 
@@ -49,6 +51,17 @@ static uint8_t *live_state(const mr_wasm_machine *wasm) { return wasm->instance.
 
 static void undo(mr_wasm_machine *wasm) { memcpy(live_state(wasm), wasm->state, wasm->running->state_bytes); }
 
+static uint64_t last_due(const mr_wasm_machine *wasm) {
+  uint64_t latest = 0;
+  uint32_t at = STATE_TIMERS;
+  for (uint32_t left = wasm->running->timer_count; left > 0 && at + TIMER_BYTES <= wasm->running->state_bytes; left--) {
+    const uint64_t due = mr_get_u64(wasm->state + at);
+    if (due < INT64_MAX && due > latest) latest = due;
+    at += TIMER_BYTES;
+  }
+  return latest;
+}
+
 static void save(mr_wasm_machine *wasm) {
   const int has_time = is_typed(wasm->running);
   memcpy(wasm->state, live_state(wasm), wasm->running->state_bytes);
@@ -58,6 +71,8 @@ static void save(mr_wasm_machine *wasm) {
       .next = wasm->running == wasm->newest ? NULL : wasm->newest_name,
       .time = has_time ? mr_get_u64(wasm->state + STATE_TIME) : 0,
       .due = due < INT64_MAX ? due : UINT64_MAX,
+      .last_due = last_due(wasm),
+      .reads_date = wasm->running->format >= MR_WASM_DATE_FORMAT,
   };
 }
 

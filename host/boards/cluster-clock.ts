@@ -10,6 +10,7 @@ import type { HelloTimes } from "../transport/udp/udp-options.js";
 import type { Applied, BoardMachine } from "./board-machine.js";
 
 const MAX_SKEW_MS = 30_000;
+const MAX_DELAY_MS = 1000;
 /** The most peers whose dates are kept, which is far more than a cluster of boards has. */
 const MAX_PEERS = 64;
 /** The earliest plausible date. A computer's clock that shows less was never set. */
@@ -23,34 +24,52 @@ export class ClusterClock {
   readonly #dateOffsets = new Map<NodeId, number>();
   /** Whether the clock stems from a leader. */
   #isSet = false;
+  #state: "unsettled" | "settled" | "date" = "unsettled";
 
   constructor(
     private readonly node: Pick<RaftNode<Applied>, "isLeader" | "members" | "status">,
-    private readonly machine: Pick<BoardMachine, "time">,
+    private readonly machine: Pick<BoardMachine, "due" | "time">,
   ) {}
+
+  /** Whether the clock was set to the date, and has run since. */
+  get isDate(): boolean {
+    return this.#state === "date";
+  }
 
   /** Keeps the clock from being behind the machine's time. */
   advance(): void {
-    this.#offset = Math.max(this.#offset, this.machine.time - performance.now());
+    const behind = this.machine.time - performance.now() - this.#offset;
+    if (behind > MAX_DELAY_MS) this.#state = "unsettled";
+    if (behind > 0) this.#offset += behind;
+  }
+
+  /** On a leader that has caught up: settles the clock if no timer can be left over. Otherwise each board decides. */
+  settle(): void {
+    const { due, time } = this.machine;
+    if (this.#state === "unsettled" && (time === 0 || !Number.isFinite(due))) this.#state = "settled";
   }
 
   /** On the leader: the time for a stamp. */
   now(): number {
     const [own, agreed] = [ownDate(), this.#majorityDate()];
     const date = Math.abs(own - agreed) <= MAX_SKEW_MS ? own : agreed;
-    if (date !== 0 && date + MAX_SKEW_MS >= this.machine.time) this.#offset = date - performance.now();
+    const hasDate = date !== 0 && date + MAX_SKEW_MS >= this.machine.time;
+    if (hasDate) this.#offset = date - performance.now();
     this.#isSet = true;
     this.advance();
+    if (hasDate) this.#state = "date";
+    else if (date !== 0 && this.isDate) this.#state = "settled";
     return performance.now() + this.#offset;
   }
 
   /** The cluster's clock and this member's date, as its hello message shows them. */
   show(): HelloTimes {
     const followed = this.#isSet ? performance.now() + this.#offset : 0;
-    return { clock: this.node.isLeader ? this.now() : followed, date: ownDate() };
+    const clock = this.node.isLeader ? this.now() : followed;
+    return { clock, date: ownDate(), isSettled: this.#state !== "unsettled", isDate: this.isDate };
   }
 
-  receive(peer: NodeId, { clock, date }: HelloTimes): void {
+  receive(peer: NodeId, { clock, date, isDate, isSettled }: HelloTimes): void {
     this.#dateOffsets.delete(peer);
     if (date !== 0) this.#dateOffsets.set(peer, date - performance.now());
     const [oldest = 0] = this.#dateOffsets.keys();
@@ -58,6 +77,7 @@ export class ClusterClock {
     if (clock === 0 || (this.#isSet && peer !== this.node.status.leader)) return;
     this.#isSet = true;
     this.#offset = clock - performance.now();
+    this.#state = isDate ? "date" : isSettled ? "settled" : "unsettled";
   }
 
   /** The latest date that a majority of the voters has reached, or 0. */

@@ -64,7 +64,10 @@ export class MachineDuties {
     const { clock, machine, node } = this.#options;
     if (this.#isSwitchDue() || (machine.newest.isTyped && node.isLeader && !this.#isReady())) throw new BusyError();
     this.#proposals++;
-    return node.propose(machine.running.isTyped ? stamped(entry, clock.now()) : entry).finally(() => this.#proposals--);
+    const { isTyped, readsDate } = machine.running;
+    return node
+      .propose(isTyped ? stamped(entry, clock.now(), readsDate && clock.isDate) : entry)
+      .finally(() => this.#proposals--);
   }
 
   /** Looks for work that has become due. Call it after each change of the machine or the leader. */
@@ -135,6 +138,7 @@ export class MachineDuties {
     if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
     if (!node.isLeader) return undefined;
     if (!this.#isReady()) return this.#catchUp();
+    clock.settle();
     if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
     if (machine.due <= clock.now()) return this.#runTimer();
     this.#overdueRuns = 0;

@@ -6,7 +6,7 @@ import { type Exports, readExports, type ValueField } from "./compiler/exports.j
 import { GLOBAL_BYTES, type Layout } from "./compiler/memory.js";
 import { isPreviousVariable, mergeCopies, planMigration } from "./compiler/migration.js";
 import { type BuiltModule, buildFormat1, buildFormat2 } from "./compiler/module.js";
-import { type Copy, format1, type MachineFile, readMachineFile, writeMachineFile } from "./file.js";
+import { type Copy, DATE_FORMAT, format1, type MachineFile, readMachineFile, writeMachineFile } from "./file.js";
 import { At, MachineFileError, WrapperAt } from "./layout.js";
 import { WasmProgram } from "./program.js";
 import type { Call, Field } from "./schema.js";
@@ -45,7 +45,7 @@ function assemble(
 ): Uint8Array {
   const { layout, module, texts } = built;
   const content = {
-    format: 2,
+    format: built.readsDate ? DATE_FORMAT : 2,
     module,
     memoryBytes: layout.image.length,
     stateBytes: layout.stateBytes,
@@ -89,7 +89,8 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
     );
   if (wasTyped && exports.handlers.length === 0)
     throw new MachineFileError("the previous machine is typed: export named commands in place of apply and query");
-  const built = await buildFormat2(compiler, exports, variables);
+  // A new leader may stamp for the previous machine a command that its successor applies.
+  const built = await buildFormat2(compiler, exports, variables, previous.format >= DATE_FORMAT);
   const { copies, losesValues, warnings } = planMigration(
     { variables, state: new WasmProgram(previous).initialState() },
     { variables: built.layout.variables, state: built.layout.image.subarray(At.STATE) },

@@ -7,6 +7,8 @@
 const MAGIC = 0x32524dff;
 const EnvelopeAt = { MEMBER: 4, TIME: 8, ID: 16, FLOOR: 24 } as const;
 export const ENVELOPE_BYTES = 32;
+/** The sign bit of the time, which says that it is the date. */
+const IS_DATE = -(1n << 63n);
 
 export interface Session {
   readonly member: number;
@@ -31,10 +33,13 @@ export function envelop(call: Uint8Array, session?: Session): Uint8Array {
   return entry;
 }
 
-/** A copy of an entry, with the leader's time if it has an envelope. */
-export function stamped(entry: Uint8Array, time: number): Uint8Array {
+/**
+ * A copy of an entry, with the leader's time if it has an envelope.
+ * @param marksDate whether the time is the date, and the machine reads that mark
+ */
+export function stamped(entry: Uint8Array, time: number, marksDate = false): Uint8Array {
   const copy = Buffer.from(entry);
   if (copy.length >= ENVELOPE_BYTES && copy.readUInt32LE() === MAGIC)
-    copy.writeBigInt64LE(BigInt(Math.floor(time)), EnvelopeAt.TIME);
+    copy.writeBigInt64LE(BigInt(Math.floor(time)) | (marksDate ? IS_DATE : 0n), EnvelopeAt.TIME);
   return copy;
 }

@@ -6,7 +6,11 @@ import { Reader, readSections, sized } from "./binary.js";
 import { At, MAX_FILE_BYTES, MachineFileError } from "./layout.js";
 import { type Call, type Enum, formatCall, formatEnum, keyOf, parseCall, parseEnums, type Variable } from "./schema.js";
 
-const FORMAT = 2;
+/**
+ * The format of a machine that uses `hasDate()`, and of its successors. It is the latest. Its stamps have one more bit,
+ * so a release that would not set that bit refuses the file. All other machines keep format 2, and so their identity.
+ */
+export const DATE_FORMAT = 3;
 const PREFIX = "metalraft.";
 /** The last section. Its content is the u32 format and the u32 bytes of memory. */
 const TRAILER = "machine";
@@ -162,8 +166,8 @@ function readTrailer(bytes: Buffer): { format: number; memoryBytes: number } {
   if (bytes.subarray(-8 - name.length, -8).toString() !== name)
     throw new MachineFileError(`it is not a machine: ${BUILD}`);
   const format = bytes.readUInt32LE(bytes.length - 8);
-  if (format === 1 || format === FORMAT) return { format, memoryBytes: bytes.readUInt32LE(bytes.length - 4) };
-  throw new MachineFileError(`it has version ${format} of the format, and this release runs up to ${FORMAT}`);
+  if (format >= 1 && format <= DATE_FORMAT) return { format, memoryBytes: bytes.readUInt32LE(bytes.length - 4) };
+  throw new MachineFileError(`it has version ${format} of the format, and this release runs up to ${DATE_FORMAT}`);
 }
 
 function readSchema(bytes: Buffer): Schema {

@@ -1,7 +1,7 @@
 /** A `.wasm` machine on this process's engine. firmware/wasm/wasm_machine.c is the same on boards. */
 
 import { isInstance } from "../base/realms.js";
-import type { MachineFile } from "./file.js";
+import { DATE_FORMAT, type MachineFile } from "./file.js";
 import {
   At,
   MAX_ARRAY_RESULT_BYTES,
@@ -114,6 +114,11 @@ export class WasmProgram {
     this.#initial = this.#state.slice();
     const texts = [...file.texts, ...(file.previous?.texts ?? [])];
     this.#texts = new Map([...FIXED_TEXTS, ...texts.map((text) => [keyOf(text), text] as const)]);
+  }
+
+  /** Whether the machine reads the mark by which a stamp says that it is the date. */
+  get readsDate(): boolean {
+    return this.file.format >= DATE_FORMAT;
   }
 
   initialState(): Uint8Array {

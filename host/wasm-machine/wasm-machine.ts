@@ -76,7 +76,7 @@ function untypedHandlers(program: WasmProgram) {
 
 /**
  * The handlers with which a replica runs a typed machine. A replica has sessions of its own, so the envelope only
- * carries the time.
+ * carries the time, which is always the date.
  */
 function typedHandlers(program: WasmProgram) {
   const codecs = program.file.calls.map((call) => new CallCodec(call));
@@ -89,7 +89,9 @@ function typedHandlers(program: WasmProgram) {
       "command",
       (codec) =>
         (state, input, { index, now }) =>
-          codec.decode(program.apply(state.memory, stamped(envelop(codec.encode(input)), now), index)),
+          codec.decode(
+            program.apply(state.memory, stamped(envelop(codec.encode(input)), now, program.readsDate), index),
+          ),
     ),
     queries: byName<Queries<WasmState>[string]>(
       "query",

@@ -43,6 +43,8 @@ typedef struct metalraft_reader {
  *   | u32 magic | u32 member | u64 time | u64 id | u64 floor |
  */
 #define METALRAFT_ENVELOPE_MAGIC 0x32524dffu
+/* This bit of the time says that it is the date. It is set only for a machine that reads it. */
+#define METALRAFT_TIME_IS_DATE (UINT64_C(1) << 63)
 enum {
   METALRAFT_ENVELOPE_MEMBER = 4,
   METALRAFT_ENVELOPE_TIME = 8,
@@ -71,6 +73,10 @@ typedef struct metalraft_machine_status {
   /* The time of the last command, and the time at which a timer is due; UINT64_MAX if none is. In ms. */
   uint64_t time;
   uint64_t due;
+  /* The latest time at which any timer is due; 0 if none is set. */
+  uint64_t last_due;
+  /* Whether the machine reads METALRAFT_TIME_IS_DATE. */
+  int reads_date;
 } metalraft_machine_status;
 
 /* Sessions, time and upgrades, which .wasm machines have. */

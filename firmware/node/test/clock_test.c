@@ -142,6 +142,23 @@ static void cut_power(const char *name, uint32_t last, uint32_t first_with_date)
   cluster_close();
 }
 
+/* Restarts all boards amid a timer, which commands put off for ever. Prints when the time is settled. */
+static void cut_power_amid(const char *name, int had_date) {
+  tally_open();
+  if (had_date) set_dates(DATE, DATE, DATE);
+  tally_commit("arm 60000");
+  set_dates(0, 0, 0);
+  for (uint32_t id = 1; id <= TALLY_MEMBERS; id++) cluster_restart(id);
+  wait_for(3);
+  uint32_t seconds = 3;
+  for (; !mr_node_is_time_settled(cluster_board(1)) && seconds < 2 * HOUR / 1000; seconds++) {
+    if (seconds % 30 == 0) tally_commit("arm 60000");
+    wait_for(1);
+  }
+  printf("%s: %lu s\n", name, (unsigned long)seconds);
+  cluster_close();
+}
+
 /* The boards that are out of the network, as bits. */
 static uint32_t absent;
 
@@ -235,6 +252,8 @@ int main(int count, char **arguments) {
   cut_power("a power cut, and two dates", 3, 2);
   cut_power("a power cut of the leader", 1, 4);
   cut_power("a power cut of two boards", 2, 4);
+  cut_power_amid("a timer that is always set", 0);
+  cut_power_amid("a timer that is always set, and a date that does not return", 1);
   run_outages();
   return 0;
 }

@@ -14,6 +14,7 @@ const INPUT: usize = 32;
 const OUTPUT: usize = 1056;
 const OUTPUT_BYTES: i32 = 256;
 const TIME: usize = 1312;
+const HAS_DATE: usize = 1812;
 
 const MINUS: i32 = 0x2d;
 const POINT: i32 = 0x2e;
@@ -28,6 +29,12 @@ export function index(): u64 {
 export function now(): i64 {
   if (!isDefined(METALRAFT_TYPED)) ERROR("only a typed machine has now(): export named commands in place of apply and query");
   return load<i64>(TIME);
+}
+
+/** Whether `now()` is the date. Otherwise it is a guess: boards have no date after a power cut, until they fetch it. */
+export function hasDate(): bool {
+  if (!isDefined(METALRAFT_TYPED)) ERROR("only a typed machine has hasDate(): export named commands");
+  return load<bool>(HAS_DATE);
 }
 
 /** The time of a timer that is not set. */

@@ -3,6 +3,8 @@
  * rest. docs/reference/wasm-interface.md has the formats and the rules. The state begins with
  *
  *   | i64 time | i64 next due time | u64 evicted | 5 sessions | a Timer for each timer |
+ *
+ * In format 3, the padding of the last session holds the value of `hasDate()`.
  */
 
 import { index, NEVER, now } from "./machine";
@@ -20,6 +22,7 @@ const DUE: usize = 1320;
 /** The index of the latest command whose session has given way to another member's. */
 const EVICTED: usize = 1328;
 const SESSIONS: usize = 1336;
+const HAS_DATE: usize = 1812;
 const TIMERS: usize = 1816;
 
 const ENVELOPE_MAGIC: u32 = 0x32524dff;
@@ -38,6 +41,9 @@ const FORGOTTEN: i32 = 5;
 const STILL_DUE: i32 = 6;
 const MALFORMED: i32 = 7;
 const UNKNOWN_CALL: i32 = 8;
+
+/** The ms by which the time may be ahead of the leader's date, and still count as the date. */
+const MAX_SKEW: i64 = 30_000;
 
 /** The delays of a timer that stays due, in ms. At the longest, it wears no flash to speak of. */
 const MIN_BACKOFF: i64 = 10;
@@ -156,11 +162,19 @@ function refuseWith(code: i32): bool {
   return false;
 }
 
+/** In format 3, the highest bit of the stamp says that it is the date. */
+function takeMarkedTime(): void {
+  const time = load<i64>(STAMP) & i64.MAX_VALUE;
+  store<bool>(HAS_DATE, load<i64>(STAMP) < 0 && now() - time <= MAX_SKEW);
+  store<i64>(TIME, max(now(), time));
+}
+
 /** Reads the envelope. Returns whether the command is new; if not, its outcome is set. */
 export function begin(): bool {
   if (load<u32>(INPUT_LENGTH) < ENVELOPE_BYTES || load<u32>(INPUT) != ENVELOPE_MAGIC) return refuseWith(MALFORMED);
   store<u32>(POSITION, ENVELOPE_BYTES);
-  store<i64>(TIME, max(now(), load<i64>(STAMP)));
+  if (isDefined(METALRAFT_DATE)) takeMarkedTime();
+  else store<i64>(TIME, max(now(), load<i64>(STAMP)));
   if (load<u32>(MEMBER) == 0) return true;
   const session = findSession();
   if (session.member != load<u32>(MEMBER)) return load<u64>(FLOOR) >= load<u64>(EVICTED) || refuseWith(FORGOTTEN);

@@ -12,6 +12,11 @@ const FIXES = [
   { file: "pins.c", name: "closed_ticks", fault: "mains noise can count as a press" },
   { file: "pins.c", name: "CHATTER_BURST", fault: "a chattering contact wears out the flash" },
   { file: "pins.c", name: "metalraft_replica_machine_version", fault: "a deployed version gets no levels from inputs" },
+  {
+    file: "pins.c",
+    name: "rounds_since_false",
+    fault: "after a power cut, outputs ignore commands until all timers have ended",
+  },
   { file: "main.c", name: "wifi_monitor", fault: "a board that its access point forgets never reconnects" },
   { file: "commands.c", name: "member_stop", fault: "a board may keep restarting its Wi-Fi after erase log" },
 ] as const;

@@ -14,11 +14,11 @@ const HEADROOM = 1.25;
 
 /**
  * `total` is an estimate of the most that an engine can take beside Wi-Fi, and leave 32 KiB of heap. A plain ESP32
- * has 180,736 bytes for all static data. Beside the pool, the example takes up to 57,900 of them with ESP-IDF 6.0.2, or
- * 55,450 with the silent assertions of its sdkconfig.defaults.esp32.
+ * has 180,736 bytes for all static data. Beside the pool, the example takes up to 57,950 of them with ESP-IDF 6.0.2, or
+ * 55,500 with the silent assertions of its sdkconfig.defaults.esp32.
  */
 const CHIPS = [
-  { name: "ESP32", total: 170 * KIB, pool: 180_736 - 55_450 },
+  { name: "ESP32", total: 170 * KIB, pool: 180_736 - 55_500 },
   { name: "ESP32-C3", total: 160 * KIB, pool: Number.POSITIVE_INFINITY },
   { name: "ESP32-S3", total: 210 * KIB, pool: Number.POSITIVE_INFINITY },
 ] as const;

@@ -2,8 +2,9 @@
  * The hellos by which members of a cluster with boards compare their machines and their clusters' identities (firmware/node/hello.c).
  * A node takes no message from a peer whose hello it lacks, unless it has nothing to compare: no machine and no identity.
  *
- *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | 1 if the sender keeps an identity |
+ *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | u8 flags |
  *
+ * A sender that keeps no identity has no flags.
  * With a `.wasm` machine, | u64 clock | u64 date | follows, and before a switch the SHA-256 of the next machine's name.
  * With a key, that or zeros, and then the member's files (host/boards/deployment/files-format.ts).
  * A board appends the room in its log as a u32, which is too short to be taken for any of these parts.
@@ -31,6 +32,8 @@ const ORIGIN_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** The length of the shortest hello. */
 const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
+/** Only boards end a hello with the room in their log. */
+const HelloFlag = { KEEPS_IDENTITY: 1, IS_SETTLED: 2, ENDS_WITH_ROOM: 4, IS_DATE: 8 } as const;
 const HelloAt = {
   CLOCK: HELLO_BYTES + 1,
   DATE: HELLO_BYTES + 9,
@@ -175,17 +178,24 @@ export class Hellos {
     const identity = view.getUint16(0, true);
     const peer = this.#peer(from);
     const files = payload.subarray(HelloAt.FILES);
+    const has = (flag: number) => ((payload[HELLO_BYTES] ?? 0) & flag) !== 0;
     peer.hello = {
       kind: keepsIdentity ? "keeps-identity" : "keeps-none",
       identity: keepsIdentity || isFinal(identity) ? identity : 0,
       term,
+      isBoard: has(HelloFlag.ENDS_WITH_ROOM),
       machine: Buffer.from(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)).toString("hex"),
       next: Buffer.from(payload.subarray(HelloAt.NEXT, HelloAt.NEXT + DIGEST_BYTES)).toString("hex"),
       isCatchingUp: this.#wasmMachine?.files?.receive(from, files, this.#standingOf(identity)),
     };
     if (this.#matches(from, peer.hello) && payload.length >= HelloAt.NEXT) {
       const timeAt = (at: number) => Number(view.getBigUint64(at, true));
-      this.#wasmMachine?.onTimes(from, { clock: timeAt(HelloAt.CLOCK), date: timeAt(HelloAt.DATE) });
+      this.#wasmMachine?.onTimes(from, {
+        clock: timeAt(HelloAt.CLOCK),
+        date: timeAt(HelloAt.DATE),
+        isSettled: has(HelloFlag.IS_SETTLED),
+        isDate: has(HelloFlag.IS_DATE),
+      });
     }
     const own = isRequest ? this.#own() : undefined;
     if (own !== undefined) this.#options.send(from, encodeResponse(rpc, this.#options.id, own));
@@ -270,8 +280,9 @@ export class Hellos {
     const files = this.#wasmMachine?.files?.show();
     const { name, next } = this.#names;
     const parts = [origin, Buffer.from(this.#digestOf(name), "hex")];
-    if (identity !== undefined) parts.push(Buffer.of(1));
     const times = identity && this.#wasmMachine?.times();
+    const clockFlags = (times?.isSettled ? HelloFlag.IS_SETTLED : 0) | (times?.isDate ? HelloFlag.IS_DATE : 0);
+    if (identity !== undefined) parts.push(Buffer.of(HelloFlag.KEEPS_IDENTITY | clockFlags));
     if (times !== undefined) parts.push(encodeTime(times.clock), encodeTime(times.date));
     if (times !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
     const head = Buffer.concat(parts, files && HelloAt.FILES);

@@ -54,6 +54,7 @@ export interface PeerIdentity {
   readonly kind: "keeps-none" | "keeps-identity";
   readonly identity: number;
   readonly term: number;
+  readonly isBoard?: boolean;
 }
 
 /** The transport's side of a {@link BoardIdentity}. */
@@ -168,6 +169,7 @@ export class BoardIdentity {
     const own = this.current;
     const kind = messageKindOf(message);
     const isFromLeader = kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT;
+    if (kind === MessageKind.VOTE_REQUEST && peer.isBoard && !this.#mayVoteForBoard(peer)) return "outdated";
     if (isFinal(own)) {
       // A node with another tentative identity may be a member that has missed the bootstrap. It can follow, but never lead.
       const claimsLead = isFromLeader || kind === MessageKind.VOTE_REQUEST;
@@ -191,6 +193,16 @@ export class BoardIdentity {
    */
   mayCampaign(): boolean {
     return this.#node().status.lastIndex !== 0 || !this.#members().some((peer) => isFinal(peer?.identity ?? NONE));
+  }
+
+  /** A board keeps no storage ids that would show a lost directory, so the boards' own rule decides. */
+  #mayVoteForBoard(candidate: PeerIdentity): boolean {
+    const node = this.#node();
+    if (node.status.lastIndex !== 0) return true;
+    if (node.members().length === 0) return node.status.term !== 0 || !isFinal(candidate.identity);
+    const peers = this.#members();
+    const finalCount = peers.filter((peer) => isFinal(peer?.identity ?? NONE)).length;
+    return !peers.includes(undefined) && 2 * finalCount <= node.members().length;
   }
 
   #holdsCommands(): boolean {

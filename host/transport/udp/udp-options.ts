@@ -22,6 +22,9 @@ export interface MachineNames {
 export interface HelloTimes {
   readonly clock: number;
   readonly date: number;
+  /** Whether no timer can have ended unnoticed in a power cut, and whether the clock stems from the date. */
+  readonly isSettled?: boolean;
+  readonly isDate?: boolean;
 }
 
 /**

@@ -5,7 +5,7 @@ import { Section } from "../../core/wasm-reader.js";
 import { CALLS_A_VALUE, isFloatOp, Op, type ParsedModule, parseModule } from "../binary.js";
 import { At, MachineFileError, TIMER_BYTES, WrapperAt } from "../layout.js";
 import { type Enum, encodedBytes, keyOf, type Variable } from "../schema.js";
-import type { Compiled, Compiler, Pass } from "./assemblyscript.js";
+import { type Compiled, type Compiler, LIBRARY_PATH, type Pass } from "./assemblyscript.js";
 import { findCallbacks } from "./callbacks.js";
 import { DATA_END_EXPORT, format1Entry, typedEntry, untypedEntry } from "./entry.js";
 import { readEnums } from "./enums.js";
@@ -19,6 +19,7 @@ import { InitialState } from "./variables.js";
 
 /** The compiler's options for a typed machine. Interpreters keep its code in RAM, so it is optimized for size. */
 const TYPED_OPTIONS = ["--shrinkLevel", "2", "--use", "METALRAFT_TYPED=1"];
+const DATE_OPTIONS = ["--use", "METALRAFT_DATE=1"];
 
 export interface BuiltModule {
   readonly module: Uint8Array;
@@ -27,6 +28,8 @@ export interface BuiltModule {
   readonly texts: readonly string[];
   /** The source's enums, by the compiler's names. Only a typed machine has them. */
   readonly enums: ReadonlyMap<string, Enum>;
+  /** Whether the wrapper reads from each stamp whether it is the date. */
+  readonly readsDate?: boolean;
 }
 
 /** Parses the output of a pass. If that calls through a value, it repeats the pass to find out where. */
@@ -79,13 +82,15 @@ function freeze({ globals, module }: Compiled, unused: readonly string[]): void 
 }
 
 /**
- * Builds a source to a module of the present format, 2.
+ * Builds a source to a module of format 2, or of format 3 if it uses `hasDate()`.
  * @param previous the variables of the machine from which this one takes over, with the source's `migrate`
+ * @param readsDate whether to build format 3 in any case
  */
 export async function buildFormat2(
   compiler: Compiler,
   exports: Exports,
   previous?: readonly Variable[],
+  readsDate = false,
 ): Promise<BuiltModule> {
   const { handlers, migration, previousNames, timers } = exports;
   const isTyped = handlers.length > 0;
@@ -95,7 +100,7 @@ export async function buildFormat2(
     ...(isTyped
       ? typedEntry(compiler.mainImport, exports, callsMigrate)
       : { entry: untypedEntry(compiler.mainImport, callsMigrate) }),
-    options: ["--exportStart", START_EXPORT, ...(isTyped ? TYPED_OPTIONS : [])],
+    options: ["--exportStart", START_EXPORT, ...(isTyped ? TYPED_OPTIONS : []), ...(readsDate ? DATE_OPTIONS : [])],
     memoryBase: At.STATE + (isTyped ? WrapperAt.TIMERS + timers.length * TIMER_BYTES : 0),
     previous: declarePrevious((previous ?? []).filter(({ name }) => previousNames.has(name))),
     afterParse: (parser) => {
@@ -106,14 +111,19 @@ export async function buildFormat2(
   };
   const {
     bytes,
-    found: { enums, state },
+    found: { enums, state, usesDate },
     globalNames,
   } = await compiler.compile(pass, (compiled) => {
     const topLevel = runTopLevel(compiled, texts);
     const initial = new InitialState(compiler, compiled.program, topLevel, isTyped);
     freeze(compiled, [...(initial.slots.length > 0 ? [] : ["settle"]), ...(isTyped && !previous ? ["migrate"] : [])]);
-    return { state: initial, enums: isTyped ? readEnums(compiler, compiled.program, topLevel.globals) : new Map() };
+    return {
+      state: initial,
+      enums: isTyped ? readEnums(compiler, compiled.program, topLevel.globals) : new Map(),
+      usesDate: compiled.program.instancesByName.has(`${LIBRARY_PATH}machine/hasDate`),
+    };
   });
+  if (usesDate && !readsDate) return buildFormat2(compiler, exports, previous, true);
   const module = await parseOutput(compiler, pass, bytes);
   const layout = layOut(module, globalNames, state, {
     arguments: Math.max(0, ...handlers.map(({ call }) => encodedBytes(call.parameters))),
@@ -131,6 +141,7 @@ export async function buildFormat2(
     module: instrument(module, layout, entries),
     layout,
     enums,
+    readsDate,
     texts: [...texts].filter((text) => constants.has(keyOf(text))).sort(),
   };
 }

@@ -292,6 +292,18 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     expect(await again.type("!pin 4")).toBe("0 after 0");
   });
 
+  it("keep a long timer's output off after a power cut without the date, and follow new commands", async () => {
+    const [board] = (await startCluster(1, { FAKE_NO_DATE: "1" })).boards as [FakeBoard];
+    await bind(board, "output 4 isLit", "output low 5 reached 1");
+    await board.until("lightFor 60000", /^ok/);
+    const again = await board.powerCycle();
+    await again.until("pins", /isLit \(off until the cluster knows the date/);
+    await sleep(11_000);
+    await again.until("press", /^ok/);
+    await untilFollowing(again);
+    expect(await again.type("!pin 4")).toBe("0 after 0");
+  });
+
   it.each(["!hang", "!break"])("go off after %s of the member", async (fault) => {
     const [board] = (await startCluster(1)).boards as [FakeBoard];
     await bind(board, "output 4 reached 0");

@@ -11,7 +11,7 @@ beforeEach(() => void vi.useFakeTimers({ now: DATE, toFake: ["Date", "performanc
 afterEach(() => void vi.useRealTimers());
 
 function member() {
-  const machine = { time: 0 };
+  const machine = { time: 0, due: Number.POSITIVE_INFINITY };
   const members = () => [{ id: 1 }, { id: 2 }, { id: 3 }, { id: 4, roles: MemberRole.LEARNER }];
   const node = { isLeader: false, status: { id: 1, leader: 2 }, members };
   return { machine, clock: new ClusterClock(node as never, machine) };
@@ -37,7 +37,7 @@ test("only the leader moves a clock that is set", () => {
   clock.receive(3, { clock: 9000, date: 0 });
   clock.receive(2, { clock: 5000, date: 0 });
   clock.receive(3, { clock: 9000, date: 0 });
-  expect(clock.show()).toEqual({ clock: 5000, date: DATE });
+  expect(clock.show()).toEqual({ clock: 5000, date: DATE, isSettled: false, isDate: false });
 });
 
 test.each([
@@ -65,4 +65,35 @@ test.each([
   clock.advance();
   vi.advanceTimersByTime(500);
   expect(clock.now()).toBe(machine.time + elapsed);
+});
+
+test("the time is the date once a majority has it, and stays so without that majority", () => {
+  const { clock } = member();
+  clock.now();
+  expect(clock.isDate).toBe(false);
+  for (const date of [DATE, 0]) {
+    clock.receive(3, { clock: 0, date });
+    expect([clock.now(), clock.show()]).toMatchObject([DATE, { isDate: true, isSettled: true }]);
+  }
+});
+
+test("the time is not the date while it is far ahead of the date", () => {
+  const { clock, machine } = member();
+  machine.time = DATE + YEAR;
+  clock.receive(2, { clock: machine.time, date: DATE, isDate: true, isSettled: true });
+  expect(clock.isDate).toBe(true);
+  clock.now();
+  expect(clock.show()).toMatchObject({ isDate: false, isSettled: true });
+});
+
+test("a clock that has resumed is unsettled until no timer is set", () => {
+  const { clock, machine } = member();
+  clock.receive(2, { clock: 1000, date: 0, isSettled: true });
+  Object.assign(machine, { time: 9000, due: 20_000 });
+  clock.advance();
+  clock.settle();
+  expect(clock.show()).toMatchObject({ clock: 9000, isSettled: false });
+  machine.due = Number.POSITIVE_INFINITY;
+  clock.settle();
+  expect(clock.show()).toMatchObject({ isDate: false, isSettled: true });
 });

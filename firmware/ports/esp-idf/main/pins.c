@@ -64,6 +64,8 @@ typedef struct slot {
   uint8_t closed_ticks, open_ticks;
   /* Whether the cluster has the present level, or is being sent it. */
   bool is_level_sent;
+  /* An output: confirmed rounds in a row since its query was last false, that one included; 0 if it was never false. */
+  uint8_t rounds_since_false;
   /* The presses that wait for the thread, and the time of the oldest. */
   unsigned presses;
   int64_t pressed_at;
@@ -188,7 +190,12 @@ static void renew_output(slot *shared, int64_t asked_at, bool may_switch_on) {
   const bool is_new_problem = problem != NULL && problem != shared->logged;
   shared->logged = problem;
   const bool is_unchanged = shared->binding.kind == OUTPUT && strcmp(shared->binding.call, asked.call) == 0;
-  const bool may_be_on = (may_switch_on || shared->on_until != 0) && now() - asked_at <= FRESH_MS;
+  /* A query that has turned true is no leftover from before a power cut, so it need not wait for the time. */
+  const bool is_new = shared->rounds_since_false >= STEADY_ROUNDS;
+  if (!is_unchanged || problem != NULL) shared->rounds_since_false = 0;
+  else if (!is_on) shared->rounds_since_false = 1;
+  else if (shared->rounds_since_false > 0 && !is_new) shared->rounds_since_false++;
+  const bool may_be_on = (may_switch_on || is_new || shared->on_until != 0) && now() - asked_at <= FRESH_MS;
   if (is_unchanged && (!is_on || may_be_on)) set_output(shared, is_on ? asked_at + HOLD_MS : 0);
   pthread_mutex_unlock(&lock);
   if (is_new_problem) ESP_LOGW("metalraft", "output %d is off, because %s fails: %s", (int)asked.pin, asked.call, problem);
@@ -241,6 +248,9 @@ static void run_round(void) {
   const bool is_steady = is_confirmed && metalraft_replica_is_time_settled();
   const uint32_t version = is_confirmed ? metalraft_replica_machine_version() : last_version;
   steady_rounds = is_steady ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
+  pthread_mutex_lock(&lock);
+  for (int i = 0; i < MAX_BINDINGS && !is_confirmed; i++) slots[i].rounds_since_false = 0;
+  pthread_mutex_unlock(&lock);
   for (int i = 0; i < MAX_BINDINGS && is_confirmed; i++) renew_output(&slots[i], asked_at, steady_rounds == STEADY_ROUNDS);
   for (int i = 0; i < MAX_BINDINGS; i++) send_input(&slots[i], is_confirmed, version != last_version);
   last_version = version;
@@ -333,7 +343,8 @@ static const char *describe(const slot *each) {
   if (sends_level) return is_high(each) ? "true" : "false";
   if (each->binding.kind == INPUT) return each->contact == CONTACT_CLOSED ? "pressed" : "released";
   if (each->on_until != 0) return "on";
-  return is_true && !metalraft_replica_is_time_settled() ? "off until the cluster knows the date, or has run for ten seconds" : "off";
+  if (!is_true || metalraft_replica_is_time_settled()) return "off";
+  return "off until the cluster knows the date, or its timers have ended";
 }
 
 static void show_bindings(void) {

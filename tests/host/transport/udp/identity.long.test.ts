@@ -260,6 +260,29 @@ it.each([0, 0x8007])(
   },
 );
 
+describe("a board's request for a vote", () => {
+  const request = new Uint8Array(Header.size);
+  viewOf(request).setUint16(Header.magic, MessageFormat.MAGIC, true);
+  request[Header.kind] = MessageKind.VOTE_REQUEST;
+  const [NEW, FOUNDED] = [7, 0x8007];
+
+  it.each([
+    ["of a new cluster", 0, [NEW, NEW], "admitted"],
+    ["that has not heard of all members", 0, [NEW, undefined], "outdated"],
+    ["that may have lost its data", 0, [FOUNDED, FOUNDED], "outdated"],
+    ["without which nobody can lead", 0, [FOUNDED], "admitted"],
+    ["with a log", 1, [FOUNDED, undefined], "admitted"],
+  ])("to a member %s", (_, lastIndex, identities, verdict) => {
+    const hello = (identity: number) => ({ kind: "keeps-identity", identity, term: 1, isBoard: true }) as const;
+    const peers = identities.map((identity) => (identity === undefined ? undefined : hello(identity)));
+    const status = { id: 1, running: true, role: "FOLLOWER", term: 0, commit: 0, lastIndex, snapshotIndex: 0 };
+    const node = () => ({ status, members: () => [0, ...identities].map((_, at) => ({ id: at + 1 })) });
+    const store = { boardIdentity: 0, keepBoardIdentity: async () => undefined };
+    const own = new BoardIdentity({ node, store }, { peer: (id) => peers[id - 2], onError: expect.unreachable });
+    expect(own.admit(hello(identities[0] ?? 0), request)).toBe(verdict);
+  });
+});
+
 describe("a hello of an earlier term", () => {
   const TERM = 3;
   const FINAL = 0x8000;
