@@ -14,6 +14,11 @@
  *      identity has none in its log.
  *   4. A leader without an identity got its log from flash that stores none. It takes a member's final identity, or draws a final one
  *      once all members have shown in its term that they have none.
+ *
+ * The identities also tell a first start from an erased board, which has forgotten its votes and its entries. A node
+ * with an empty log takes part in no election until all its members have shown their identities. If none is final, the
+ * cluster is new. Otherwise the node never campaigns, and votes only if the members with a final identity are too few
+ * to elect a leader by themselves.
  */
 #include "crc32c.h"
 #include "internal.h"
@@ -70,11 +75,45 @@ static int shows_commit(const uint8_t *message, uint32_t length) {
   return length >= METALRAFT_MESSAGE_FORMAT_APPEND && mr_get_u64(message + METALRAFT_HEADER_SIZE + METALRAFT_APPEND_OFFSET_COMMIT) > 0;
 }
 
+/* Whether a hello is that of a member, and is not refused. */
+static int is_of_member(const mr_node *node, const mr_hello *hello) {
+  return hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin) &&
+         mr_node_member(node, hello->id) != NULL;
+}
+
+/* The other members, by their hellos: one that is silent or refused, or 0; and the number with a final identity. */
+typedef struct roll_call {
+  uint32_t missing;
+  uint32_t final_count;
+} roll_call;
+
+static roll_call call_roll(const mr_node *node) {
+  roll_call roll = {0, 0};
+  for (uint32_t i = 0; i < node->core.state->members; i++) {
+    const uint32_t id = mr_member_id(mr_node_member_at(node, i));
+    const mr_hello *hello = mr_node_hello(node, id);
+    if (id == node->options.plan.id) continue;
+    if (hello == NULL || !is_of_member(node, hello)) roll.missing = id;
+    else roll.final_count += (uint32_t)mr_origin_is_final(hello->origin);
+  }
+  return roll;
+}
+
+static int may_vote(const mr_node *node, const mr_hello *candidate) {
+  const uint32_t members = node->core.state->members;
+  if (node->log.state.last != 0) return 1;
+  /* A node that joins hears of a leader before it becomes a voter. */
+  if (members == 0) return node->log.state.term != 0 || !mr_origin_is_final(candidate->origin);
+  const roll_call roll = call_roll(node);
+  return roll.missing == 0 && 2 * roll.final_count <= members;
+}
+
 int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length) {
   const uint32_t kind = message[METALRAFT_HEADER_OFFSET_KIND];
   const uint64_t term = mr_get_u64(message + METALRAFT_HEADER_OFFSET_TERM);
   const uint32_t own = node->log.origin;
   const int is_from_leader = kind == METALRAFT_MESSAGE_KIND_APPEND || kind == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT;
+  if (kind == METALRAFT_MESSAGE_KIND_VOTE_REQUEST && !may_vote(node, hello)) return 0;
   if (mr_origin_is_final(own)) {
     /* A node with another tentative identity may be a member that has missed the bootstrap. It can follow, but never lead. */
     const int claims_lead = is_from_leader || kind == METALRAFT_MESSAGE_KIND_VOTE_REQUEST;
@@ -88,16 +127,11 @@ int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *messag
   return 1;
 }
 
-/* Whether a hello is that of a member, and is not refused. */
-static int is_of_member(const mr_node *node, const mr_hello *hello) {
-  return hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin) && mr_node_member(node, hello->id) != NULL;
-}
-
 /* The final identity of a member; 0 if none has shown one. An earlier term's may have been lost since. */
-static uint32_t identity_of_members(const mr_node *node, int of_any_term) {
+static uint32_t identity_of_members(const mr_node *node) {
   for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
     const mr_hello *hello = &node->hellos[i];
-    const int counts = of_any_term || hello->kind != MR_PEER_KEEPS_IDENTITY || is_of_term(hello, node->core.state->term);
+    const int counts = hello->kind != MR_PEER_KEEPS_IDENTITY || is_of_term(hello, node->core.state->term);
     if (counts && mr_origin_is_final(hello->origin) && is_of_member(node, hello)) return identity_of(hello->origin);
   }
   return 0;
@@ -121,7 +155,7 @@ void mr_origin_tick(mr_node *node) {
   if (identity != 0) {
     store_identity(node, MR_ORIGIN_FINAL | identity);
   } else if (state->role == METALRAFT_ROLE_LEADER) {
-    const uint32_t shown = identity_of_members(node, 0);
+    const uint32_t shown = identity_of_members(node);
     store_identity(node, shown == 0 && members_lack_identity(node) ? MR_ORIGIN_FINAL | draw(node) : shown);
   }
 }
@@ -129,8 +163,14 @@ void mr_origin_tick(mr_node *node) {
 int mr_origin_is_tentative(uint32_t origin) { return identity_of(origin) != 0 && !mr_origin_is_final(origin); }
 
 int mr_origin_may_campaign(mr_node *node) {
-  if (node->log.state.last != 0 || identity_of_members(node, 1) == 0) return 1;
-  if (++node->withheld_votes == REPORT_AFTER) {
+  if (node->log.state.last != 0) return 1;
+  const roll_call roll = call_roll(node);
+  if (roll.missing == 0 && roll.final_count == 0) return 1;
+  if (++node->withheld_votes != REPORT_AFTER) return 0;
+  if (roll.final_count == 0) {
+    mr_node_log(node, "this node waits for node %lu, because a new cluster needs all listed members at its first "
+                      "start. Switch that node on, or leave it out of `members`", (unsigned long)roll.missing);
+  } else {
     mr_node_log(node, "this node's log is empty, and another member's is that of an existing cluster: it waits for "
                       "that cluster's leader. To create a new one, erase the logs of all members");
   }

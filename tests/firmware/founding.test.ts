@@ -63,12 +63,16 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
       await tried.kill();
       const start = (id: number) => started({ ...options(id), members: members(1, 2, 3) });
       const [one, two, three] = await Promise.all([start(1), start(2), start(3)]);
-      await until(two, "put mode heat", /^ok/);
-      expect(await until(three, "get mode", /^value/)).toMatch(/ heat$/);
+      await logs(two, "this node waits for node 1");
       expect(await one.ask("put mode off")).toMatch(/^refused: this node was created with other members/);
       expect(await one.ask("get mode")).toMatch(/^refused/);
       await logs(one, "is refused: it was created with other members");
       await logs(two, "node 1 is refused: it was created with other members");
+      await one.kill();
+      rmSync(options(1).flash);
+      await start(1);
+      await until(two, "put mode heat", /^ok/);
+      expect(await until(three, "get mode", /^value/)).toMatch(/ heat$/);
     },
   );
 
@@ -123,8 +127,10 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
     await until(old, "local mode", /^value/);
     await Promise.all([old, ...others].map((board) => board.kill()));
     for (const id of [2, 3]) rmSync(options(id).flash);
-    const [two] = await Promise.all([start(2), start(3)]);
+    const blank = started({ ...options(1), flash: `${options(1).flash}.new`, members: members(1, 2, 3) });
+    const [two] = await Promise.all([start(2), start(3), blank]);
     await until(two, "put mode heat", /^ok/);
+    await (await blank).kill();
     await old.start();
     await logs(old, "is refused: it was created apart from this node");
     await logs(two, "node 1 is refused: it was created apart from this node");

@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -171,27 +171,29 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
     const notices: string[] = [];
     const patient = (id: number) => board(id, PROBE, list.join(), ["--election-timeout", "1000"]);
     const start = () => member(1, PROBE, { members, onNotice: ({ message }) => notices.push(message) });
-    /** Founds the cluster anew with one board, until the Node member is its first leader. */
-    const found = async (id: number): Promise<number> => {
-      for (const name of [1, id]) rmSync(join(directory, `${name}`), { recursive: true, force: true });
-      const [one, other] = await Promise.all([start(), patient(id)]);
-      await until(other, "propose", /^ok/);
+    /** Founds the cluster anew, until the Node member is its first leader. */
+    const found = async (): Promise<number> => {
+      for (const name of [1, 2, 3]) rmSync(join(directory, `${name}`), { recursive: true, force: true });
+      const [one, ...boards] = await Promise.all([start(), patient(2), patient(3)]);
+      for (const each of boards) await until(each, "propose", /^ok/);
       await eventually("the identity", () => one.identity !== 0 || undefined);
-      await until(other, "status", new RegExp(`"identity":${one.identity},`));
+      for (const each of boards) await until(each, "status", new RegExp(`"identity":${one.identity},`));
       const hasLedFirst = one.node.isLeader && one.node.status.term === 1;
-      await Promise.all([other.kill(), one.node.stop()]);
-      return hasLedFirst ? one.identity : found(id);
+      await Promise.all([...boards.map((each) => each.kill()), one.node.stop()]);
+      return hasLedFirst ? one.identity : found();
     };
-    const first = await found(2);
+    const first = await found();
+    renameSync(join(directory, "2"), join(directory, "earlier"));
     // One in 32,767 foundings draws the same identity.
-    while ((await found(3)) === first);
+    while ((await found()) === first);
+    renameSync(join(directory, "earlier"), join(directory, "2"));
     const [one, stranger, three] = await Promise.all([start(), patient(2), patient(3)]);
     await until(three, "propose", /^ok/);
     await eventually("the refusal", () => stranger.log.includes("is refused: it was created apart") || undefined);
     await eventually("the notice", () =>
       notices.find((text) => text.includes("node 2 is refused: it was created apart")),
     );
-    expect(await stranger.status()).toMatchObject({ leader: 0, commit: 0 });
+    expect(await stranger.status()).toMatchObject({ leader: 0, identity: first });
 
     await one.stop();
     for (const name of ["identity.json", "identity.json.copy"]) writeFileSync(join(directory, "1", name), "?");

@@ -231,7 +231,12 @@ static void run_refusals(void) {
 
   open_cluster(CLUSTER_SLOT_SECTORS);
   flash_first(LARGE);
-  /* These boards share a pool, so a module that is opened again may need a new place for its stack of 16 KiB. */
+  /*
+   * These boards share a pool, so a module that is opened again may need a new place for its stack of 16 KiB. There is
+   * room for one, so only board 3 is left to try the file.
+   */
+  world.flashed = 2;
+  cluster_restart(2);
   cluster_limit_pool(20000);
   announce(LARGE);
   expect_state(3, MR_DEPLOY_NO_ROOM, "a file is too large for the RAM");
@@ -307,11 +312,12 @@ static void run_stalls(void) {
   open_cluster(CLUSTER_SLOT_SECTORS);
   machines[1].versions.set_slot(&machines[leader()->options.plan.id], 1, files[V2].bytes, files[V2].length);
   propose(leader()->core.state->last + 1, V2);
-  for (uint32_t ticks = 0; !cluster_board(3)->deployment.is_stalled; ticks++) {
+  const uint32_t follower = leader()->options.plan.id % MEMBERS + 1;
+  for (uint32_t ticks = 0; !cluster_board(follower)->deployment.is_stalled; ticks++) {
     expect(ticks < 100, "a switch without its file does not stall");
     cluster_tick(1 + ticks % MEMBERS);
   }
-  expect_state(3, MR_DEPLOY_IDLE, "a switch waits for its file");
+  expect_state(follower, MR_DEPLOY_IDLE, "a switch waits for its file");
   close_cluster(V2);
 
   /* The board has that version only as the previous machine of a later file. */

@@ -1,7 +1,7 @@
 /*
  * Hellos. No machine admits a peer that sends none. The cluster's
  * identity reaches every board, and keeps erased boards from bootstrapping the cluster again beside one that has its log. A hello
- * of an earlier term gives no board a second identity.
+ * of an earlier term gives no board a second identity. A first start waits for all, and an erased board does not vote.
  */
 #include <stdio.h>
 
@@ -53,16 +53,18 @@ static uint32_t with_few_hellos(uint32_t from, uint32_t to, const uint8_t *datag
   return without_hellos(from, to, datagram) || mr_random(&random_state) % 3 == 0;
 }
 
-/* The number of boards that have the first leader's identity on flash, one of which was not there at the bootstrap. */
+/* The number of boards that have the first leader's identity on flash, one of which was off at the election. */
 static unsigned identified(void) {
   unsigned count = 0;
   cluster_open();
+  for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+  cluster_settle();
+  cluster_switch_off(MEMBERS);
   cluster_disturb(with_few_hellos);
-  for (uint32_t id = 1; id < MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
   const uint32_t unfounded = cluster_board(1)->log.origin;
   run();
   const uint32_t founded = cluster_board(1)->log.origin;
-  cluster_start(MEMBERS, MEMBERS, CLUSTER_SECTORS);
+  cluster_restart(MEMBERS);
   run();
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     cluster_restart(id);
@@ -94,6 +96,37 @@ static void erase_one_by_one(void) {
   run();
   printf("three erased boards commit: %u\n", (unsigned)cluster_board(1)->core.state->commit);
   cluster_close();
+}
+
+static unsigned commit_of(uint32_t id) { return (unsigned)cluster_board(id)->core.state->commit; }
+
+static void start_one_by_one(void) {
+  cluster_open();
+  for (uint32_t id = 1; id <= MEMBERS; id++) {
+    cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+    run();
+    printf("%lu of three new boards commit: %u\n", (unsigned long)id, commit_of(1));
+  }
+  cluster_close();
+}
+
+/* Whether board 1 is elected with the vote of board 2, which was erased and has `listed` initial members. */
+static int is_elected_by_erased(uint32_t members, uint32_t listed) {
+  cluster_open();
+  for (uint32_t id = 1; id <= members; id++) cluster_start(id, members, CLUSTER_SECTORS);
+  run();
+  cluster_remove(2);
+  cluster_start(2, listed, CLUSTER_SECTORS);
+  cluster_restart(1);
+  if (members == MEMBERS) {
+    cluster_restart(MEMBERS);
+    cluster_settle();
+    cluster_switch_off(MEMBERS);
+  }
+  run();
+  const int is_elected = commit_of(1) > 0;
+  cluster_close();
+  return is_elected;
 }
 
 static uint32_t isolated;
@@ -153,6 +186,10 @@ int main(void) {
   printf("another machine with hellos: %u\n", committing(renamed_store, NULL));
   printf("boards with the identity: %u\n", identified());
   erase_one_by_one();
+  start_one_by_one();
+  printf("an erased board of three votes: %d\n", is_elected_by_erased(MEMBERS, MEMBERS));
+  printf("an erased board without a list votes: %d\n", is_elected_by_erased(MEMBERS, 0));
+  printf("an erased board of two votes: %d\n", is_elected_by_erased(2, 2));
   printf("boards with the identity after an old hello with a tentative one: %u\n", identified_despite_old_tentative());
   printf("boards with the identity after an old hello with none: %u\n", identified_despite_old_lack());
   return 0;

@@ -86,7 +86,7 @@ static void run_with_faults(int may_lack_origin) {
     if (state_of(id)->role == METALRAFT_ROLE_LEADER && identity_of(id) != 0 && (identity_of(id) & FINAL) == 0) {
       has_rivals |= first_leaders != 0 && first_leaders != identity_of(id);
       first_leaders = identity_of(id);
-      if (below(3) == 0) isolated = id;
+      if (below(4) != 0) isolated = id;
     }
     if (below(150) == 0) isolated = below(2) * id;
     if (below(100) == 0) cluster_cut_power(id, 1 + below(4));

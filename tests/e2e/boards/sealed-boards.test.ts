@@ -47,10 +47,10 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
       writeFileSync(datagramKey, newKey());
       const cluster = await ServeCluster.mixed("board", "board", "board");
       const first = [1, 2, 3];
-      await Promise.all([
-        cluster.start(3, { first }),
-        ...[1, 2].map((id) => cluster.start(id, { first, datagramKey })),
-      ]);
+      await Promise.all(first.map((id) => cluster.start(id, { first, datagramKey })));
+      await cluster.onConsole(first, "put founded yes");
+      await cluster.kill(3);
+      await cluster.start(3, { first });
       const [sealed, plain] = [[1, 2].map((id) => cluster.firmware(id)), cluster.firmware(3)];
       await cluster.onConsole([1, 2], "put key value");
       expect(await plain.ask("local key")).toBe("none");
