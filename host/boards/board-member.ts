@@ -12,6 +12,7 @@ import type { MemberInfo } from "../core/configuration.js";
 import type { ClusterContext } from "../member/context.js";
 import { BoardIdentityFile } from "../member/directory/identity-file.js";
 import { expectOwnDirectory } from "../member/directory/lock.js";
+import { hasLog } from "../member/directory/node-record.js";
 import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
 import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
@@ -29,6 +30,7 @@ import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { RealTimers } from "../timer/real.js";
 import type { NodeId } from "../traits/transport.js";
 import { parseAddress } from "../transport/address.js";
+import { isExposed } from "../transport/exposure.js";
 import type { Notice } from "../transport/notice.js";
 import { KeyFile } from "../transport/udp/aead/keys.js";
 import { finalOrNone } from "../transport/udp/identity.js";
@@ -108,6 +110,16 @@ const OPTIONS = Object.keys({
 /** The ms that a stop gives a pending change of members. */
 const CHANGE_WAIT_MS = 1000;
 
+/** Refuses an empty directory for a member that names no peers: its volume may only be missing. */
+function expectLogIfAlone(directory: string, { listen, members = {} }: BoardMemberOptions): void {
+  const { host, port } = parseAddress(listen);
+  if (Object.keys(members).length !== 1 || !isExposed(host) || hasLog(directory)) return;
+  throw new RangeError(
+    `${directory} is empty, so this member would create a cluster of its own at ${listen}. If it has run before, ` +
+      `mount its volume. For a new cluster, start it once with listen: "127.0.0.1:${port}", or list all members`,
+  );
+}
+
 /** A Node process as a member of a cluster of boards. `startBoardMember` makes one. */
 export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   /**
@@ -156,6 +168,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     this.#offered = this.calls;
     const fileSystem = new NodeFileSystem();
     expectOwnDirectory(data, { kind: "board member", cluster, id }, fileSystem);
+    expectLogIfAlone(data, options);
     const storage = new LabelledLog(data, this.#machine.names.name, onNotice);
     const hasFiles = listIfThere(data, fileSystem).length > 0;
     this.#record = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);

@@ -76,11 +76,13 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
         "one date alone: 600",
         "all dates a year back: 600",
         "all dates 40 s ahead: 200",
-        "a power cut: 11 s, rung",
-        "a power cut, and one date: 11 s, rung",
+        "a power cut: 6 s, rung",
+        "a power cut, and one date: 6 s, rung",
         "a power cut, and two dates: 1 s, rung",
         "a power cut of the leader: 0 s, not rung",
         "a power cut of two boards: 0 s, not rung",
+        "a timer that is always set: 71 s",
+        "a timer that is always set, and a date that does not return: 3590 s",
         "576 outages: the timer came back in 0",
         "a battery's clock that is behind: 0",
         "",
@@ -100,6 +102,12 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
       "boards with the identity: 3",
       "two erased boards beside the third commit: 0",
       "three erased boards commit: 1",
+      "1 of three new boards commit: 0",
+      "2 of three new boards commit: 0",
+      "3 of three new boards commit: 1",
+      "an erased board of three votes: 0",
+      "an erased board without a list votes: 0",
+      "an erased board of two votes: 1",
       "boards with the identity after an old hello with a tentative one: 3",
       "boards with the identity after an old hello with none: 3",
       "",
@@ -109,10 +117,10 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
   it.skipIf(!existsSync(fileOf("room")))("take snapshots as often as the smallest log needs, and no more", () => {
     expect(run("room").stdout.split("\n")).toEqual([
       "a small board that has lagged commits: 1",
-      "a small board that starts late commits: 1",
+      "a small board whose room is not known commits: 1",
       "snapshots among equals: 0",
-      // The first hello between two followers only begins their handshake.
-      "snapshots among equals with a key: 1",
+      "snapshots among equals with a key: 0",
+      "snapshots among equals with an absent learner: 0",
       "",
     ]);
   });

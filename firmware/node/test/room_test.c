@@ -24,6 +24,11 @@ static void run(void) {
   }
 }
 
+static void restart_up_to(uint32_t last) {
+  for (uint32_t id = 1; id <= last; id++) cluster_restart(id);
+  run();
+}
+
 static void done(void *context, const mr_completion *completion) {
   if (completion->outcome != METALRAFT_DONE) cluster_give_up("a command was not applied");
   ++*(uint32_t *)context;
@@ -41,31 +46,33 @@ static void write_values(void) {
 }
 
 /* Whether the leader and the small board commit without the third, after the small one has missed all values. */
-static int survives_power_cut(int has_met_leader) {
+static int survives_power_cut(int is_room_known) {
   cluster_open();
   cluster_start(LEADER, MEMBERS, CLUSTER_SECTORS);
   cluster_start(OTHER, MEMBERS, CLUSTER_SECTORS);
-  if (has_met_leader) cluster_start(LAGGING, MEMBERS, SMALL_SECTORS);
+  cluster_start(LAGGING, MEMBERS, SMALL_SECTORS);
   run();
   cluster_switch_off(LAGGING);
+  if (!is_room_known) restart_up_to(OTHER);
   write_values();
   cluster_switch_off(OTHER);
   cluster_restart(LEADER);
-  if (has_met_leader) cluster_restart(LAGGING);
-  else cluster_start(LAGGING, MEMBERS, SMALL_SECTORS);
+  cluster_restart(LAGGING);
   run();
   const int has_committed = cluster_board(LAGGING)->core.state->applied == cluster_board(LEADER)->core.state->last;
   cluster_close();
   return has_committed;
 }
 
-/* The most snapshots that a board takes among boards of its own size. */
-static unsigned snapshots_among_equals(const char *keys) {
+/* The most snapshots that a board takes among boards of its own size. A learner, if any, is never on. */
+static unsigned snapshots_among_equals(const char *keys, int has_learner) {
   uint64_t most = 0;
   cluster_open();
   cluster_aead(keys);
   for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
   run();
+  if (has_learner && mr_node_add(cluster_board(LEADER), MEMBERS + 1, "", 0) != METALRAFT_STATUS_OK)
+    cluster_give_up("the learner is not added");
   write_values();
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     if (cluster_board(id)->counts.snapshots > most) most = cluster_board(id)->counts.snapshots;
@@ -76,8 +83,9 @@ static unsigned snapshots_among_equals(const char *keys) {
 
 int main(void) {
   printf("a small board that has lagged commits: %d\n", survives_power_cut(1));
-  printf("a small board that starts late commits: %d\n", survives_power_cut(0));
-  printf("snapshots among equals: %u\n", snapshots_among_equals(NULL));
-  printf("snapshots among equals with a key: %u\n", snapshots_among_equals(key));
+  printf("a small board whose room is not known commits: %d\n", survives_power_cut(0));
+  printf("snapshots among equals: %u\n", snapshots_among_equals(NULL, 0));
+  printf("snapshots among equals with a key: %u\n", snapshots_among_equals(key, 0));
+  printf("snapshots among equals with an absent learner: %u\n", snapshots_among_equals(NULL, 1));
   return 0;
 }

@@ -71,7 +71,7 @@ describe.skipIf(!boardIsBuilt)("boards", patient, () => {
   it("join after 600 commands under a server, which sends its whole log", async () => {
     const cluster = await ServeCluster.mixed("server", "board");
     const kept = new Kept(cluster);
-    await cluster.start(1, { first: [1] });
+    await cluster.start(1, { first: [1], flags: ["--snapshot-bytes", "32768"] });
     for (let count = 0; count < 600; count++) await kept.write(`key-${count % 10}`, `${count}`);
     await cluster.start(2);
     await cluster.done("add", cluster.member(2));

@@ -8,6 +8,29 @@ import { eventually, temporaryDirectory } from "../../support/processes/harness.
 import { freePorts } from "../../support/processes/ports.js";
 import { buildTallies, COMPILE_TIMEOUT, type Tally } from "../wasm-machine/sources.js";
 
+it("refuse an empty directory if they are alone beyond loopback, and keep few entries after a snapshot", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const [machine] = await buildTallies();
+  const [data, [port]] = [temporaryDirectory(), await freePorts(1)];
+  const start = (host: string) =>
+    startBoardMember(machine, {
+      id: 1,
+      members: { 1: `${host}:${port}` },
+      listen: `${host}:${port}`,
+      data,
+      insecure: true,
+      onNotice() {},
+    });
+  await expect(start("0.0.0.0")).rejects.toThrow(/is empty, so this member would create a cluster.*127\.0\.0\.1/);
+  await (await start("127.0.0.1")).stop();
+  const member = await start("0.0.0.0");
+  onTestFinished(() => member.stop());
+  // The smallest log of a board could not take so many entries after a restart of this member.
+  for (let count = 0; count < 150; count++) await member.commands.add({ amount: 1 }, { timeout: 60_000 });
+  await eventually("a late snapshot", () => member.node.status.snapshotIndex > 100 || undefined);
+});
+
 it("count each command once when the leader stops, run a timer, and switch unless the migration traps", {
   timeout: COMPILE_TIMEOUT,
 }, async () => {
