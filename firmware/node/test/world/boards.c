@@ -83,8 +83,7 @@ static uint32_t smallest_log(void) {
   return sectors;
 }
 
-void erase(board *own) {
-  static uint32_t last_id;
+void erase_log(board *own) {
   nor_model *log = &own->hardware.log;
   const uint32_t spare = world.has_smallest_log ? 0 : below(NOR_MAX_SECTORS - smallest_log() + 1);
   switch_off(own, 0);
@@ -95,8 +94,14 @@ void erase(board *own) {
   log->observer = own->hardware.slot_flash.observer = before_write;
   log->observer_context = own->hardware.slot_flash.observer_context = own;
   own->durable = (mr_flash_state){0};
+  trace(own, "is erased, and has %u sectors", log->device.sector_count);
+}
+
+void erase(board *own) {
+  static uint32_t last_id;
+  erase_log(own);
   own->id = ++last_id;
-  trace(own, "is new at host %u, with %u sectors", own->hardware.host, log->device.sector_count);
+  trace(own, "is new at host %u", own->hardware.host);
 }
 
 board *leader(void) {
@@ -132,7 +137,8 @@ static void tick(board *own) {
 
 static void step(board *own) {
   if (!own->is_started && own->starts_at <= board_time) switch_on(own);
-  if (world.has_dates && board_time >= own->starts_at + DATE_DELAY) own->hardware.date_offset = EPOCH;
+  if (world.has_dates && board_time >= own->starts_at + DATE_DELAY && board_time >= world.offline_until)
+    own->hardware.date_offset = world.date_offset;
   for (uint32_t ticks = 0; is_up(own) && own->hangs_until <= board_time; ticks++) {
     if (own->ticks_at > board_time && !board_has_datagram(&own->hardware)) break;
     expect(own, ticks < MAX_TICKS, "it never rests");

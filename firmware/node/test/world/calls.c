@@ -6,7 +6,8 @@
 
 static call *begin(board *own) {
   expect(own, ++world.call_count < MAX_CALLS, "the run has too many calls");
-  world.calls[world.call_count] = (call){.caller = own, .began_at = board_time, .total = world.total};
+  world.calls[world.call_count] = (call){.caller = own, .began_at = board_time, .date = world.date_offset + board_time,
+                                         .total = world.total};
   own->ticks_at = 0;
   return &world.calls[world.call_count];
 }

@@ -1,7 +1,7 @@
 /*
  * The faults. Datagrams are lost, doubled, late or damaged, and links fail in one direction or both. Boards hang,
  * restart, get new addresses, and lose a bit of a slot. Power fails between two ticks or within a write, on one board
- * or on all.
+ * or on all. It may return hours later, and before the date does.
  */
 #include "world.h"
 
@@ -104,6 +104,15 @@ static int damage_slot(board *own) {
   return 1;
 }
 
+void cut_all_power(uint32_t skipped, uint32_t offline) {
+  trace(NULL, "the power fails for %u ms more, and the date stays away for %u ms", skipped, offline);
+  EACH_BOARD(each) {
+    if (each->is_started) switch_off(each, below(2000));
+  }
+  world.date_offset += skipped;
+  world.offline_until = board_time + offline;
+}
+
 void inject_fault(void) {
   static uint32_t last_host = BOARDS;
   board *own = leader() != NULL && below(3) == 0 ? leader() : any_board();
@@ -122,9 +131,7 @@ void inject_fault(void) {
     if (is_up(own) && below(2)) mr_node_stop(&own->node);
     switch_off(own, duration);
   } else if (count("faults: power cuts of all boards", drawn == 13)) {
-    EACH_BOARD(each) {
-      if (each->is_started) switch_off(each, below(2000));
-    }
+    cut_all_power(ONE_OF(0, HOUR), duration);
   } else if (count("faults: new addresses", drawn == 14 && world.has_key)) {
     switch_off(own, duration);
     own->hardware.host = ++last_host;
@@ -138,6 +145,7 @@ void inject_fault(void) {
 void end_faults(void) {
   trace(NULL, "the faults end");
   world.disturbance = world.fault_interval = 0;
+  world.offline_until = 0;
   memset(is_aimed, 0, sizeof is_aimed);
   EACH_BOARD(each) {
     memset(each->cut_until, 0, sizeof each->cut_until);

@@ -67,16 +67,24 @@ static void model_switch(board *own) {
   world.deployed = NULL;
 }
 
+static void check_date(board *own, const call *command) {
+  const uint64_t time = own->wasm.status.time;
+  const int is_guess = time >= EPOCH && time + HOUR / 2 < command->date;
+  count("rare paths: commands with a guessed date", is_guess);
+  expect(own, !query(own, "isDated") || (time >= EPOCH && !is_guess), "hasDate() is true of a guessed time");
+}
+
 /* `due` is the time of the timer before the entry. */
 static void model_typed_entry(board *own, const uint8_t *entry, uint32_t length, uint64_t due) {
-  const uint64_t stamp = mr_get_u64(entry + METALRAFT_ENVELOPE_TIME);
+  const uint64_t stamp = mr_get_u64(entry + METALRAFT_ENVELOPE_TIME) & ~METALRAFT_TIME_IS_DATE;
   if (version_of(own) != world.version) {
     model_switch(own);
   } else if (!mr_is_switch(entry, length)) {
-    expect(own, stamp <= board_time + (world.has_dates && stamp >= EPOCH ? EPOCH : 0),
+    expect(own, stamp <= board_time + (world.has_dates && stamp >= EPOCH ? world.date_offset : 0),
            "a timestamp is from the future");
     expect(own, !count("work: timers", length == METALRAFT_ENVELOPE_BYTES) || stamp >= due,
            "a timer fires before it is due");
+    if (tag_of(entry, length) != 0) check_date(own, &world.calls[tag_of(entry, length)]);
   } else if (mr_get_u64(entry + MR_SWITCH_INDEX) == 0) {
     const mr_version *file = find_file(entry + MR_SWITCH_SHA256);
     /* A withdrawal that the switch has overtaken means nothing. */

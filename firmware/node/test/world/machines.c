@@ -90,7 +90,7 @@ uint32_t encode_command(board *own, uint32_t tag, uint8_t bytes[MR_NODE_MESSAGE]
     memset(bytes + 4, (int)tag, padding);
     return 4 + padding;
   }
-  snprintf(line, sizeof line, "add %u %0*d", tag, (int)(padding % 256), 0);
+  snprintf(line, sizeof line, "%s %u %0*d", world.opens_valve ? "open" : "add", tag, (int)(padding % 256), 0);
   expect(own, mr_wasm_encode(&own->machine, line, &command), "a command cannot be encoded");
   return command.length;
 }

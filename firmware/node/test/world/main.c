@@ -26,6 +26,7 @@ static void draw_settings(void) {
   world.is_typed = count("runs: with a .wasm machine", below(4) != 0);
   world.has_key = count("runs: with a key", below(world.is_typed ? 8 : 2) != 0);
   world.has_dates = count("runs: with the date", below(2));
+  world.date_offset = EPOCH;
   world.has_smallest_log = count("runs: with the smallest partition", below(3) != 0);
   world.prefers_flashing = below(5) == 0;
   world.initial_members = ONE_OF(0, 0, 2, 3, 3, 5);
@@ -91,7 +92,10 @@ static void run(uint64_t seed) {
   if (image > 1 && world.initial_members > 2) switch_off(&world.boards[2], below(ONE_OF(1000, 8000)));
   else pass(ONE_OF(0, 3000));
   for (uint32_t round = 0; round < ROUNDS; round++) run_round();
+  if (count("outages: long power cuts amid a timer", world.is_typed && below(2))) check_long_power_cut();
   check_tasks();
+  check_erased_voter();
+  check_absent_learner();
   EACH_BOARD(each) switch_off(each, 0);
   expect(NULL, heap_blocks == blocks, "the boards have not given back all of the pool");
   count("work: simulated seconds", (uint32_t)(board_time / 1000));

@@ -22,7 +22,7 @@
 typedef uint32_t board_set;
 
 /* The exit status of a trial. A broken rule ends it with 1. */
-typedef enum verdict { SERVED = 10, NO_MAJORITY } verdict;
+typedef enum verdict { SERVED = 10, NO_MAJORITY, UNFINISHED_START } verdict;
 
 static board_set bit_of(const board *own) { return 1u << (own - world.boards); }
 
@@ -98,6 +98,14 @@ static int lacks_source(board_set set) {
   return 0;
 }
 
+/* Whether an initial member of the set never got an entry. It looks like an erased one, so it does not vote. */
+static int lacks_first_entry(board_set set) {
+  EACH_BOARD(each) {
+    if ((set & bit_of(each)) != 0 && each->id <= world.initial_members && each->durable.last == 0) return 1;
+  }
+  return 0;
+}
+
 static verdict run_trial(void) {
   end_faults();
   world.call_interval = 0;
@@ -119,6 +127,7 @@ static verdict run_trial(void) {
       if (!is_majority(set) || mr_configuration_find((const uint8_t *)world.members, each->id) == NULL)
         return NO_MAJORITY;
       if (board_time >= deadline && lacks_source(set)) return NO_MAJORITY;
+      if (board_time >= deadline && leader() == NULL && lacks_first_entry(set)) return UNFINISHED_START;
       expect(each, board_time < deadline, "it is part of a healthy majority, and its commands fail");
     } while (!is_served(each));
   }
@@ -148,4 +157,5 @@ void try_majority(void) {
   trace(NULL, "the trial ends, and the run goes on from here");
   count("bare majorities: served", WEXITSTATUS(status) == SERVED);
   count("bare majorities: ended by a change of members or a lost file", WEXITSTATUS(status) == NO_MAJORITY);
+  count("bare majorities: without a leader amid the first start", WEXITSTATUS(status) == UNFINISHED_START);
 }

@@ -14,12 +14,12 @@
 /* In ms: the bound on finding a member that has moved. */
 #define SEARCH_TIME 2000u
 
-static int is_member(const board *own) { return mr_node_member(&leader()->node, own->id) != NULL; }
+int is_member(const board *own) { return mr_node_member(&leader()->node, own->id) != NULL; }
 
 /* A board may have been erased while its request to join was on the way. */
 static void remove_erased_members(void) {
   for (uint32_t i = 0; leader() != NULL && i < raft(leader())->members; i++) {
-    const uint32_t id = mr_member_id(mr_configuration_at(mr_node_configuration(&leader()->node), i));
+    const uint32_t id = mr_member_id(mr_node_member_at(&leader()->node, i));
     int exists = 0;
     EACH_BOARD(each) exists |= each->id == id;
     if (!exists) remove_member(id);
@@ -73,7 +73,7 @@ static const char *unfinished(const board *own) {
   return mr_machine_status(&own->node)->due == UINT64_MAX ? NULL : "its timer never fires";
 }
 
-static void await_rest(void) {
+void await_rest(void) {
   const uint64_t deadline = board_time + RECOVERY_TIME;
   for (int is_busy = 1; is_busy;) {
     remove_erased_members();
@@ -90,8 +90,7 @@ static void await_rest(void) {
   }
 }
 
-/* Returns whether it was prompt. */
-static int await_call(const call *begun) {
+int await_call(const call *begun) {
   while (!begun->is_complete && board_time < begun->began_at + 1000) pass(STEP);
   expect(begun->caller, begun->is_complete && begun->outcome == METALRAFT_DONE, "a call fails without any fault");
   return board_time <= begun->began_at + CALL_TIME;
@@ -114,7 +113,8 @@ static void check_timer(void) {
   board *own = leader();
   const uint64_t set_at = board_time;
   has_prompt_calls(own);
-  expect(own, !world.has_dates || own->wasm.status.time == EPOCH + set_at, "a timestamp is not the date");
+  expect(own, !world.has_dates || own->wasm.status.time == world.date_offset + set_at, "a timestamp is not the date");
+  expect(own, version_of(own) == 1 || query(own, "isDated") == (uint32_t)world.has_dates, "hasDate() is wrong");
   while (board_time < set_at + ALARM_DELAY / 2) check_calls(own);
   metalraft_transfer(&own->node.core, mr_node_now(&own->node), any_board()->id);
   own->ticks_at = 0;

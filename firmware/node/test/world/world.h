@@ -27,6 +27,7 @@
 #define STEP 10u
 #define EPOCH UINT64_C(1800000000000)
 #define ALARM_DELAY 2000u
+#define HOUR 3600000u
 
 /* The machine in C, whose commands have no envelope. */
 typedef struct plain_machine {
@@ -72,6 +73,8 @@ typedef struct board {
 typedef struct call {
   board *caller;
   uint64_t began_at;
+  /* The true date at that moment. */
+  uint64_t date;
   int is_complete;
   metalraft_outcome outcome;
   /* A command: the index at which it has run, or 0, and the machine's code. */
@@ -95,6 +98,10 @@ extern struct world {
    * 0 for none.
    */
   uint32_t disturbance, call_interval, fault_interval;
+  /* The true date less board_time, which grows in long power cuts; and until when no board can fetch the date. */
+  uint64_t date_offset, offline_until;
+  /* Whether commands also open the valve of counter.ts. */
+  int opens_valve;
   /*
    * The history: the highest index that any board has applied, and the total, version and deployed file at that index.
    */
@@ -164,7 +171,8 @@ const char *address_of(uint32_t host);
 int start_node(board *own);
 void switch_on(board *own);
 void switch_off(board *own, uint32_t duration);
-/* Gives a board a blank log and a new id. */
+/* Give a board a blank log, under its old id or a new one. */
+void erase_log(board *own);
 void erase(board *own);
 /* The running leader of the highest term; NULL if there is none. */
 board *leader(void);
@@ -173,6 +181,8 @@ void pass(uint32_t duration);
 /* faults.c */
 void transmit(board_hardware *from, uint32_t host, const uint8_t *bytes, uint32_t length);
 nor_observer before_write;
+/* In ms: the time that the date skips while all boards are off, and for how long the Internet stays away. */
+void cut_all_power(uint32_t skipped, uint32_t offline);
 void inject_fault(void);
 void end_faults(void);
 
@@ -190,7 +200,16 @@ void operate(void);
 /* majority.c */
 void try_majority(void);
 
+/* outages.c */
+void check_long_power_cut(void);
+void check_erased_voter(void);
+void check_absent_learner(void);
+
 /* progress.c */
+int is_member(const board *own);
+void await_rest(void);
+/* Returns whether the call was prompt. */
+int await_call(const call *begun);
 void check_recovery(void);
 void check_tasks(void);
 
