@@ -47,20 +47,6 @@ export class HandlerMonitor {
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
   }
 
-  /** Reports a command that another one sends. Refusing it could end every member with an unhandled rejection. */
-  sending(name: string): void {
-    if (this.runningCommand === undefined) return;
-    const subject = `command "${this.runningCommand}"`;
-    const effect = `it sends the command "${name}", so every member sends that, and a replay sends it again`;
-    const hint = "Move the shared code into a function, and call that with the state";
-    this.#report(
-      "command-failed",
-      `${subject} sends`,
-      () => `${subject} has a bug: ${effect}. ${hint}`,
-      new Error(effect),
-    );
-  }
-
   schemaFailed(failure: string, cause: unknown): void {
     this.#report("schema-failed", failure, () => `${failure}: ${textOf(cause)}`, cause);
   }

@@ -18,6 +18,7 @@ import { type Origin, Pin } from "../../machine/pin.js";
 import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
+import { runCommand } from "./running-command.js";
 import type { Handler, StallMonitor } from "./stall-monitor.js";
 
 /** Ends the message about a state that the program cannot use, as after a switch to another branch. */
@@ -374,7 +375,9 @@ export class Versions {
   /** Runs a handler under the stall monitor. Only a durable machine's handlers may be asynchronous. */
   run<Result>(handler: Handler, call: () => Result): Result {
     const { stalls } = this.#options;
-    return stalls === undefined ? call() : stalls.run(handler, call, this.#store.durability !== undefined);
+    const isGuarded = handler.kind === "command" && this.isExact;
+    const run = isGuarded ? () => runCommand(this.#machine, handler.name, call) : call;
+    return stalls === undefined ? run() : stalls.run(handler, run, this.#store.durability !== undefined);
   }
 
   /** Applies an entry that raises the cluster version. The first secret stays, as two leaders may each propose one. */

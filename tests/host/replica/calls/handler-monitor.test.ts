@@ -1,5 +1,13 @@
 import { expect, it } from "vitest";
-import { defineMachine, InputError, NotAppliedError, type ReplicaNotice } from "../../../../host/index.js";
+import {
+  defineDurableMachine,
+  defineMachine,
+  InputError,
+  type Machine,
+  NotAppliedError,
+  type Replica,
+  type ReplicaNotice,
+} from "../../../../host/index.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
@@ -138,26 +146,71 @@ it("the counters show the timers and the keys", async () => {
 it.each([
   ["without", {}],
   ["with", { inputs: { inner: schemaOf((value) => Promise.resolve({ value }) as never) } }],
-])("a command that sends another gives a notice, %s schemas", async (_, more) => {
+])("a command that sends another fails with a notice, %s schemas", async (_, more) => {
   const cluster = new VirtualCluster(1);
-  let sent: Promise<unknown> | undefined;
+  let runs = 0;
   const machine = defineMachine({
     name: "nested",
     initial: () => ({}),
     ...more,
     commands: {
-      inner() {},
+      inner: () => ++runs,
       outer(): void {
-        sent = replica.commands.inner(undefined as never);
+        void replica.commands.inner(undefined as never);
       },
     },
   });
   const replica = await cluster.start(machine, 1);
-  await cluster.settle(replica.commands.outer());
-  await cluster.settle(sent as Promise<unknown>);
+  await expect(cluster.settle(replica.commands.outer())).rejects.toThrow('command "outer" sends the command "inner"');
   await cluster.sleep(60_000);
-  await cluster.settle(replica.commands.inner(undefined as never));
+  expect(await cluster.settle(replica.commands.inner(undefined as never))).toBe(1);
   expect(cluster.notices.filter((text) => text.includes("sends"))).toEqual([
-    expect.stringMatching(/^command "outer" has a bug: it sends the command "inner".*handler-monitor\.test\.ts/s),
+    expect.stringMatching(/^command "outer" has a bug: .* sends the command "inner".*handler-monitor\.test\.ts/s),
   ]);
+});
+
+it("a command cannot send another after an await either, while other code can", async () => {
+  const cluster = new VirtualCluster(1);
+  let resume = () => {};
+  const replica: Replica = await cluster.start(
+    defineDurableMachine({
+      name: "nested",
+      open: () => ({ index: 0 }),
+      appliedIndex: ({ index }) => index,
+      async transaction(store, index, apply) {
+        await apply();
+        store.index = index;
+      },
+      *snapshot() {},
+      restore() {},
+      commands: {
+        inner: () => "ran",
+        async outer() {
+          await new Promise<void>((resolve) => (resume = resolve));
+          await replica.commands["inner"]?.();
+        },
+      },
+    }) as Machine,
+    1,
+  );
+  const outer = replica.commands["outer"]?.().catch(String);
+  await cluster.sleep(1000);
+  const beside = replica.commands["inner"]?.();
+  resume();
+  expect(await cluster.settle(Promise.all([outer, beside]))).toEqual([
+    expect.stringContaining("sends the command"),
+    "ran",
+  ]);
+});
+
+it("below cluster version 7, a command still sends another", async () => {
+  const cluster = new VirtualCluster(1);
+  const commands = {
+    inner: (state: { runs: number }) => ++state.runs,
+    outer: () => void replica.commands["inner"]?.(),
+  };
+  const machine = defineMachine({ name: "nested", initial: () => ({ runs: 0 }), commands }) as Machine;
+  const replica: Replica = await cluster.start(machine, 1, { runtime: { ...cluster.runtime, maxClusterVersion: 6 } });
+  await cluster.settle(Promise.resolve(replica.commands["outer"]?.()));
+  expect(await cluster.settle(Promise.resolve(replica.commands["inner"]?.()))).toBe(2);
 });
