@@ -16,6 +16,7 @@ import {
 } from "../../machine/machine.js";
 import { type Origin, Pin } from "../../machine/pin.js";
 import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
+import type { Facts } from "../../member/directory/replica-record.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 import { runCommand } from "./running-command.js";
@@ -77,6 +78,7 @@ export class ActivationError extends Error {
 export interface SavedVersions extends MachineVersion {
   /** The version whose shape the state has. It is above `version` only in some snapshots of format 1. */
   readonly stateVersion: number;
+  readonly initialFields?: Facts["initialFields"];
 }
 
 const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
@@ -161,6 +163,8 @@ export class Versions {
   clusterVersion: number = ClusterVersion.FIRST;
   /** The key of the handlers' randomness. Set exactly from {@link ClusterVersion.PINNED} on. */
   secret: string | undefined;
+  /** The fields that the code which ran last expects of the state. A restore needs them: upgrades/state-checks.ts. */
+  initialFields: Facts["initialFields"];
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
   readonly #options: VersionsOptions;
@@ -481,8 +485,9 @@ export class Versions {
   }
 
   save(): SavedVersions {
+    const fields = this.initialFields && { initialFields: this.initialFields };
     if (!this.isMigratedEarly)
-      return { ...this.active, ...stepwiseField(this.#hasRunStepwise), stateVersion: this.#version };
+      return { ...this.active, ...fields, ...stepwiseField(this.#hasRunStepwise), stateVersion: this.#version };
     throw new Error(
       `version ${this.#machine.version} is not active yet, and with a snapshot of its state this member could not go back: upgrade the ` +
         "other members, or give the machine previous",
@@ -507,6 +512,7 @@ export class Versions {
         throw error;
       });
     }
+    this.initialFields = saved.initialFields;
     this.#use(version, commands, needed, bundle);
     this.hasPassedUnknownVersion ||= bundle !== saved.bundle;
     this.#hasRunStepwise = saved.isStepwise === true;

@@ -2,7 +2,8 @@
  * Finds a stored state that may not have the shape which the program expects. The types promise that shape, so nothing else would tell.
  *
  * A state in memory may lack a field of `initial` because a command has deleted it. But if the field is new since the
- * code that has run last, a migration was forgotten, and the new code is refused. The record keeps that code's fields.
+ * code that has run last, a migration was forgotten, and the new code is refused. The record keeps that code's fields,
+ * and so does each snapshot, for a cluster that is restored from it.
  */
 
 import { shortList } from "../../base/short-list.js";
@@ -25,6 +26,8 @@ export class StateChecks {
     const { interpreter, machine, record, store } = this.context;
     const { migrate, name, version } = interpreter.versions.machine;
     if (stateVersion === 0) return;
+    if (record.facts.restoredIndex !== undefined && record.facts.initialFields === undefined)
+      this.#inheritFields(stateVersion);
     // This member has missed an activation. Its rehearsal has checked the fields, and commands have run since.
     if (stateVersion > (record.facts.initialFields?.version ?? stateVersion)) this.noteFields();
     const gap = interpreter.versions.machine === machine && !isDevelopment && this.findNewFields(store.state);
@@ -55,6 +58,7 @@ export class StateChecks {
     if (store.durability !== undefined || lacksCode || version === 0) return;
     const paths = fieldsOf(machine.initial?.(undefined));
     const initialFields = paths.length > MAX_KEPT_FIELDS ? undefined : { version: machine.version, paths };
+    interpreter.versions.initialFields = initialFields;
     if (JSON.stringify(initialFields) !== JSON.stringify(record.facts.initialFields))
       record.update({ initialFields }).catch(() => undefined);
   }
@@ -69,6 +73,14 @@ export class StateChecks {
     for (const path of known) added.delete(path);
     const missing = missingFields(initial, state).filter((path) => added.has(path));
     return missing.length === 0 ? undefined : describeMissing(machine, missing);
+  }
+
+  /** Records the fields of a backup's code. If the backup is too old to have them, a later version must lack none. */
+  #inheritFields(stateVersion: number): void {
+    const { interpreter, machine, record, store } = this.context;
+    const none = stateVersion < machine.version ? { version: stateVersion, paths: [] } : undefined;
+    const { initialFields = none } = interpreter.versions;
+    if (store.durability === undefined) record.update({ initialFields }).catch(() => undefined);
   }
 
   /** Warns if the active version has no digest. Only a new cluster is refused for that. */

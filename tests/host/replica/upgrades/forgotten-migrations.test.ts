@@ -1,7 +1,7 @@
 /** A SQLite machine without `strict`, in real bundles. `SELECT *` hides a missing column, so no command would fail. */
 
 import { expect, it, onTestFinished } from "vitest";
-import { startReplica } from "../../../../host/index.js";
+import { defineMachine, startReplica } from "../../../../host/index.js";
 import { BETTER_SQLITE, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 import { Project } from "../../machine/bundle/project.js";
 
@@ -69,4 +69,27 @@ it.skipIf(WITHOUT_SQLITE[0]).each([
   const text = source("balance DEFAULT 5, held DEFAULT 1", more);
   const second = await start("b", text, project.path("backup")).catch((error) => ({ unreadyReason: String(error) }));
   await expect.poll(() => second.unreadyReason, { timeout: 30_000 }).toContain("the column accounts.held");
+});
+
+it("a restore of a state in memory refuses a new field without a migration, but not one that a command has deleted", async () => {
+  const project = new Project();
+  const tillWith = (fields: object, more = {}) =>
+    defineMachine({
+      name: "till",
+      initial: (): { draft?: number } => ({ draft: 1, ...fields }),
+      commands: { close: (till) => void delete till.draft },
+      ...more,
+    });
+  const first = await startReplica(tillWith({}), { data: project.path("first") });
+  await first.commands.close();
+  await first.backup(project.path("backup"));
+  await first.stop();
+  const restore = (machine: ReturnType<typeof tillWith>, data: string) =>
+    startReplica(machine, { data: project.path(data), restore: project.path("backup"), onNotice() {} }).then(
+      (replica) => replica.stop(),
+    );
+  await restore(tillWith({}), "same");
+  for (const [data, more] of Object.entries({ edited: {}, later: { version: 2, migrate: Object } }))
+    await expect(restore(tillWith({ fees: 0 }, more), data)).rejects.toThrow('lacks "fees", which initial() has');
+  await restore(tillWith({ fees: 0 }, { version: 2, migrate: (old: object) => ({ ...old, fees: 0 }) }), "later");
 });
