@@ -90,7 +90,11 @@ export const wantedMembersSchema = v.strictObject({ members: v.pipe(v.array(want
 
 export const transferSchema = v.strictObject({ to: v.optional(id) });
 
-export const resyncSchema = v.strictObject({ from: id });
+export const resyncSchema = v.strictObject({
+  from: id,
+  force: v.optional(v.boolean()),
+  strict: v.optional(v.boolean()),
+});
 
 /** A member, as the configuration contains it. */
 const memberSchema = v.object({

@@ -147,7 +147,13 @@ export function storeOf<Store>(
     },
   };
   if (newest !== undefined)
-    store.comparedState = (resume, digest = newest) => reads.track(readDigest(definition, digest, store.state, resume));
+    store.comparedState = (resume, digest = newest) => {
+      // Only the built-in digest is known to consist of tables.
+      const parts = digest.method === "" ? undefined : {};
+      store.comparedParts = parts;
+      const read: Digest["read"] = (...args) => noteTables(digest.read(...args) as Iterable<unknown>, parts ?? {});
+      return reads.track(readDigest(definition, parts ? { ...digest, read } : digest, store.state, resume));
+    };
   // The comparison after the activation reports a digest that fails.
   if (first[ISOLATION] !== undefined)
     store.hashRehearsed = (db, digest) => hashDatabase(definition, db as SqliteDatabase, digest).catch(() => undefined);
@@ -266,6 +272,16 @@ async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[]
     pieces.push(new Uint8Array(piece));
   }
   return pieces;
+}
+
+/** Passes on the items of the built-in digest (sqlite/digest.ts), and notes each table's hash in `parts`. */
+function* noteTables(items: Iterable<unknown>, parts: Record<string, string>): Generator<unknown> {
+  let table = "";
+  for (const item of items) {
+    if (typeof item === "string") table = `table ${JSON.stringify(item)}`;
+    else if (!ArrayBuffer.isView(item)) parts[table] = JSON.stringify(item);
+    yield item;
+  }
 }
 
 /** Yields a store's digest as bytes. A snapshot cannot replace it: equal databases differ in their bytes. */

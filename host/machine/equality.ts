@@ -103,8 +103,11 @@ class Visit extends Hasher {
   }
 }
 
-/** Hashes an object in steps, without recursion. It must not change meanwhile. */
-export function* hashInSteps(root: object): Generator<undefined, DataHash> {
+/**
+ * Hashes an object in steps, without recursion. It must not change meanwhile.
+ * @param children gets the hashes of the objects that the root holds directly, except those that were met deeper before
+ */
+export function* hashInSteps(root: object, children?: Map<unknown, DataHash>): Generator<undefined, DataHash> {
   const remembered = new Map<object, Visit>();
   let visit = new Visit(root, undefined);
   for (let words = 0; ; ) {
@@ -116,6 +119,7 @@ export function* hashInSteps(root: object): Generator<undefined, DataHash> {
       const { parent } = visit;
       if (parent === undefined) return visit;
       finish(visit, parent, remembered);
+      if (parent.depth === 0) children?.set(visit.object, visit);
       visit = parent;
       continue;
     }

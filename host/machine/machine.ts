@@ -240,6 +240,8 @@ export interface StateStore<State = unknown> {
   hashRehearsed?(state: unknown, digest?: Digest): Promise<string | undefined>;
   /** Roughly how many bytes the last comparison has read, if it gave only their hash. */
   readonly hashedBytes?: number;
+  /** By a name such as `table "jobs"`, the hashes of the parts that the last comparison has read, if it has any. */
+  comparedParts?: Readonly<Record<string, string>> | undefined;
   /**
    * Runs a migration, and keeps none of its changes. Without this method, a migration is activated untried.
    * @returns undefined if the store could not undo a migration that fails later

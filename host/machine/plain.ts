@@ -3,7 +3,7 @@
 import { FieldWriter } from "../base/bytes.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import { ByteReader, concat, streamOf } from "./byte-stream.js";
-import { hashInSteps } from "./equality.js";
+import { type DataHash, hashInSteps, hashOf } from "./equality.js";
 import { HeapMonitor } from "./heap-monitor.js";
 import {
   type BaseDefinition,
@@ -19,6 +19,7 @@ import {
   type Undo,
 } from "./machine.js";
 import type { WithNewFields } from "./new-fields.js";
+import { dataKindOf } from "./plain-data.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 
@@ -26,6 +27,8 @@ import { checkState, decodeState, encodeState } from "./state-codec.js";
 const PIECE_BYTES = 256 << 10;
 /** The characters of a text that one word of a state's hash covers. */
 const BYTES_PER_WORD = 2;
+/** A state with more top-level fields is a dictionary, whose keys are data and do not belong in a notice. */
+const MAX_NAMED_FIELDS = 256;
 /** The `openStore` functions that `defineMachine` has made. A copy of a machine may have another. */
 const plainOpeners = new WeakSet<Machine["openStore"]>();
 
@@ -130,6 +133,7 @@ export function asyncError(what: string): TypeError {
 
 class PlainStore<State> implements StateStore<State> {
   hashedBytes = 0;
+  comparedParts: Record<string, string> | undefined;
 
   constructor(
     public state: State,
@@ -159,7 +163,15 @@ class PlainStore<State> implements StateStore<State> {
   }
 
   async *comparedState(): AsyncGenerator<Uint8Array> {
-    const { high, low, words } = await this.slicer.finish(hashInSteps(this.state as object));
+    const state = this.state as Record<string, unknown>;
+    const fields = dataKindOf(state) === "Object" ? Object.keys(state) : [];
+    const children = fields.length > 0 && fields.length <= MAX_NAMED_FIELDS ? new Map<unknown, DataHash>() : undefined;
+    const { high, low, words } = await this.slicer.finish(hashInSteps(state, children));
+    const partOf = (field: string) => {
+      const hash = children?.get(state[field]) ?? hashOf(state[field]);
+      return [`field ${JSON.stringify(field)}`, `${hash.high} ${hash.low}`];
+    };
+    this.comparedParts = children && Object.fromEntries(fields.map(partOf));
     this.hashedBytes = BYTES_PER_WORD * words;
     const hash = new FieldWriter(8);
     hash.u32(low >>> 0);

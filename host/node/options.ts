@@ -11,7 +11,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { NodeFailedError } from "./errors.js";
-import type { Rule } from "./repair/verdict.js";
+import type { Decision, Rule } from "./repair/verdict.js";
 import type { Runtime } from "./runtime.js";
 
 /** The options of `RaftNode`: its identity, the initial members, and one implementation of each trait. */
@@ -106,10 +106,30 @@ export interface ComparisonPolicy {
   /** Names the way in which the state is read at present. Members that differ in it are not compared with each other. */
   method?(): string;
   /**
-   * Which members go on serving if their states differ. Default: "majority". With it, the caller hands over the lead.
+   * Which members go on serving if their states differ. Default: "majority".
    * @internal
    */
   rule?(): Rule;
+  /**
+   * Keeps the winners of a verdict across restarts.
+   * @internal
+   */
+  readonly decisions?: { load(): Decision | undefined; save(decision: Decision | undefined): void };
+  /**
+   * By name, the hashes of the parts of the state that was read last.
+   * @internal
+   */
+  parts?(): Readonly<Record<string, string>> | undefined;
+  /**
+   * Decides `RaftNode.isCorrupt`, for a caller that knows more than the comparison. It then hands over the lead itself.
+   * @internal
+   */
+  isCorrupt?(isOutlier: boolean): boolean;
+  /**
+   * Whether the node must give its snapshots to no peer, although it is not corrupt.
+   * @internal
+   */
+  withholdsState?(): boolean;
   /**
    * Called with the members that differ, and with those that took part in the round if it has just ended.
    * @internal

@@ -22,6 +22,7 @@ import {
 import { DEFAULT_CHANGE_TIMEOUT, type RaftNodeOptions } from "./options.js";
 import type { ReadConsistency } from "./reads/reads.js";
 import type { NodeHealth } from "./repair/coordinator.js";
+import { type Decision, isTieBreak } from "./repair/verdict.js";
 import { membersOf, type NodeReport, type NodeStatus, stalenessOf, statusOf } from "./status.js";
 
 export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership/membership.js";
@@ -268,7 +269,24 @@ export class RaftNode<Result> {
 
   /** Whether a comparison has found this node's state to be wrong. Do not read its machine then. */
   get isCorrupt(): boolean {
-    return this.#engine.repairs.comparison?.isOutlier === true;
+    return this.#engine.repairs.isCorrupt;
+  }
+
+  /**
+   * The last verdict on the members' states, if no majority has decided it.
+   * @internal
+   */
+  get tieBreak(): Decision | undefined {
+    const decision = this.#engine.repairs.comparison?.decision;
+    return isTieBreak(decision) ? decision : undefined;
+  }
+
+  /**
+   * Passes on the {@link tieBreak} of a peer, which this node may have missed.
+   * @internal
+   */
+  learnTieBreak(decision: Decision): void {
+    this.#engine.repairs.comparison?.learn(decision);
   }
 
   /**

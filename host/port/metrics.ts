@@ -7,6 +7,7 @@ import { statfs } from "node:fs/promises";
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "#included/prom-client";
 import { RoleName } from "../core/abi.js";
 import type { HttpErrorName } from "../http/http-error.js";
+import type { UpgradeStatus } from "../member/upgrade-status.js";
 import type { NodeHealth, NodeReport, NodeStatus } from "../node/raft-node.js";
 import type { WalStats } from "../storage/wal/wal.js";
 import { formatCluster, isFinal, NO_IDENTITY } from "../transport/cluster-identity.js";
@@ -22,6 +23,9 @@ export interface MetricSources {
   readonly identity?: (() => bigint) | undefined;
   /** Whether the outcomes of commands differ between members. Only replicas compare them. */
   seesDifference?(): boolean;
+  /** `RaftNode.isCorrupt`, where more than the comparison of states decides it. */
+  isCorrupt?(): boolean;
+  readonly upgrade?: (() => UpgradeStatus) | undefined;
   transport(): Partial<TransportStats>;
   storage(): WalStats;
   /** The leader's view of each follower's progress. */
@@ -169,6 +173,7 @@ export class Metrics {
       Number(sources.status().diskHangs),
     );
     this.#health(sources);
+    if (sources.upgrade !== undefined) this.#upgrade(sources.upgrade);
     followers(registers, sources);
     if (sources.directory !== undefined) diskSpace(registers, sources.directory);
     this.#syncs = new Histogram({
@@ -227,6 +232,21 @@ export class Metrics {
     this.#syncs.observe(duration / 1000);
   }
 
+  #upgrade(read: () => UpgradeStatus): void {
+    const { release, tlsMode } = read();
+    new Gauge({
+      name: "metalraft_member_info",
+      help: "1, with the release of MetalRaft that runs here, and the TLS mode.",
+      labelNames: ["release", "tls_mode"],
+      registers: [this.registry],
+    }).set({ release, tls_mode: tlsMode }, 1);
+    this.#gauge(
+      "metalraft_cluster_version",
+      "The cluster version that this member has reached.",
+      () => read().clusterVersion,
+    );
+  }
+
   #health(sources: MetricSources): void {
     const flag = (name: string, help: string, read: (health: NodeHealth) => boolean) =>
       this.#gauge(name, help, () => Number(read(sources.health())));
@@ -245,8 +265,10 @@ export class Metrics {
       "1 while the members' states differ (alarm CORRUPT).",
       (now) => now.corruption !== undefined || sources.seesDifference?.() === true,
     );
-    flag("metalraft_corrupt_here", "1 while this node's state differs from a majority's.", ({ corruption }) =>
-      (corruption?.outliers ?? []).includes(sources.status().id),
+    flag(
+      "metalraft_corrupt_here",
+      "1 while this node's state is known to be wrong.",
+      ({ corruption }) => sources.isCorrupt?.() ?? (corruption?.outliers ?? []).includes(sources.status().id),
     );
     this.#counter(
       "metalraft_disk_damage_found_total",

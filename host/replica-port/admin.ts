@@ -121,11 +121,11 @@ async function status(
 }
 
 async function resync({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {
-  const [{ from }] = await readJson(context, resyncSchema);
+  const [{ force = false, from, strict = false }] = await readJson(context, resyncSchema);
   expectParameters(context.target.query, []);
   try {
     const { differing, number } = await refusing(() =>
-      operations.resync(from, context.deadline - SYSTEM_RUNTIME.now()),
+      operations.resync(from, context.deadline - SYSTEM_RUNTIME.now(), { refusesMinority: !force, isStrict: strict }),
     );
     return jsonResponse(200, { from, number, differing });
   } catch (error) {

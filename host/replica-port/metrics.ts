@@ -49,6 +49,8 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
     health: () => node.health,
     identity: () => record.identity,
     seesDifference: () => operations.seesDifference,
+    isCorrupt: () => node.isCorrupt,
+    upgrade: () => operations.upgradeStatus,
     report: () => node.report(),
     transport: () => (transport instanceof TcpTransport || transport instanceof UdpTransport ? transport.stats : {}),
     storage: () => (storage instanceof WalStorage ? storage.stats : { syncs: 0, bytes: 0 }),

@@ -30,6 +30,14 @@ export interface ProgramContext extends ClusterContext {
 /** The remedy for members that differ. */
 export const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a member whose state is right';
 
+/** The refusal of a resync from a member whose state is not the majority's. */
+export function describeMinority(from: NodeId): string {
+  return (
+    `member ${from} is the one that differs from the others, so nothing was done. To repair it, give another member ` +
+    "as --from. If its state is the right one, add --yes: the others then lose their own"
+  );
+}
+
 /** Whether a member, by default this one, differs and has yet to finish a resync (divergence/resync.ts). Its state and its outcomes do not count until then. */
 export function isResyncPending({ id, record }: ProgramContext, member = id): boolean {
   const { resync } = record.facts;

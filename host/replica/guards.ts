@@ -140,7 +140,7 @@ export class ProgramGuards {
       onHealed: options.onChecked,
     });
     this.edits = new EditDetector(context, this.previous, platforms);
-    this.verdicts = new Verdicts(context, monitor, this.edits);
+    this.verdicts = new Verdicts(context, monitor, this.edits, options.compares);
     this.resync = new Resync(context, monitor, replacement, this.edits, options.files);
     this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
     this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
@@ -162,10 +162,10 @@ export class ProgramGuards {
   standing(): Standing {
     const { interpreter, node, phases } = this.#context;
     const { bundles, missingNames, previous, resync, schema, stuck } = this;
-    // The last comparison has gone against this member, and no resync overrules that.
-    const isOutlier = node.isCorrupt && resync.fault === undefined && !resync.overrulesVerdict;
+    // A corrupt member whose repair has begun is "copying" instead.
+    const corruption = previous.isWrong ? previous.fault : resync.fault === undefined ? STATE_DIFFERS : undefined;
     const reasons = {
-      wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
+      wrong: node.isCorrupt ? corruption : undefined,
       copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.replacement.fault,
       stalled: stuck.fault,
       starting: phases.hasReached("caught up") && interpreter.versions.version > 0 ? undefined : CATCHING_UP,
@@ -173,6 +173,19 @@ export class ProgramGuards {
       behind: this.#lag.fault,
     };
     return standingOf(reasons, this.#options.stalls.stalled?.kind === "command");
+  }
+
+  /** Whether this member's state is known to be wrong. `RaftNode.isCorrupt` reports this, and the standing follows it. */
+  isCorrupt(isOutlier: boolean): boolean {
+    return (isOutlier && !this.resync.overrulesVerdict) || this.previous.isWrong || this.verdicts.isOutvoted;
+  }
+
+  /** Whether this member's snapshots may be wrong: its state is being replaced, or has only won a tie-break. */
+  get withholdsState(): boolean {
+    const { monitor, previous, resync } = this;
+    // The successor of a lost source may need a snapshot to join. It then waits for a copy, as the others do.
+    if (resync.fault !== undefined) return monitor.statusOf(resync.order.from) !== undefined;
+    return previous.fault !== undefined || (this.#context.node.tieBreak !== undefined && !resync.overrulesVerdict);
   }
 
   /** Whether this member knows of members that differ. No version is activated then. */
@@ -249,7 +262,7 @@ export class ProgramGuards {
     if (before.version > 0 && index > this.#context.phases.logEnd) this.upgrades.reportActivation(before, index);
     const { bundle, version } = this.#context.interpreter.versions;
     if (before.version > 0 && (before.version < version || before.bundle !== bundle)) this.stateChecks.checkFields();
-    if (before.version === 0) this.verdicts.noteAgreement(before.clusterVersion);
+    if (before.version === 0) this.verdicts.prove(before.clusterVersion);
     this.stateChecks.noteFields();
     if (before.version > 0 && before.version < version) this.failedActivations.notePass(index);
     this.previous.noteActivation(index);
@@ -281,6 +294,7 @@ export class ProgramGuards {
       deployedUpTo: this.previous.deployedUpTo,
       seesDifference: this.seesDifference,
       isProven: this.verdicts.isProven,
+      tieBreak: node.tieBreak,
       platform: platformOf(this.#context),
       resync: this.resync.order,
       hasResyncCopy: this.resync.hasCopy,

@@ -16,6 +16,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
+import type { TlsMode } from "../transport/tls/mode.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
 import type { ProgressFile } from "./faulty-code/progress-file.js";
@@ -124,6 +125,7 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly transport: Transport;
   /** The transport's TLS credentials, for the metric of their expiry. */
   readonly credentials?: CredentialSource | undefined;
+  readonly tlsMode?: TlsMode | undefined;
   /** Whether the replica runs alone, without a network. See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
   /** Whether these settings are refused on an empty directory, so that they never create a second cluster. */

@@ -8,6 +8,7 @@ import { warnOfUnknownOptions } from "../base/warning.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
 import { StoreReopenedError } from "../machine/durable-store.js";
 import type { Commands, Machine, Queries, StateStore } from "../machine/machine.js";
+import { decisionsIn } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
 import { MemberLifecycle } from "../member/lifecycle.js";
 import { removalNotice } from "../member/notices.js";
@@ -387,6 +388,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#guards.stateChecks.loaded(stateVersion, isDevelopment);
       },
       beforeCopy: (index, version) => this.#guards.replacement.beforeRestore(index, version),
+      isProven: () => this.#guards.verdicts.isProven,
       beforeSnapshot: (index) => this.#guards.resync.beforeSnapshot(index),
       observer: parts.stateObserver,
       onChange,
@@ -444,6 +446,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#leadership.changed();
       },
       onChecked: () => {
+        this.calls.giveUpIfWrong();
         this.#leadership.changed();
         this.calls.submitter.refuseParked();
       },
@@ -460,10 +463,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       comparison: {
         ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
-        onResult: (differing, compared) => {
-          this.calls.giveUpIfWrong();
-          this.#guards.noteComparison(differing, compared);
-        },
+        onResult: (differing, compared) => this.#guards.noteComparison(differing, compared),
+        isCorrupt: (isOutlier) => this.#guards.isCorrupt(isOutlier),
+        withholdsState: () => this.#guards.withholdsState,
+        decisions: decisionsIn(this.#parts.record),
+        parts: () => store.comparedParts,
         rule: () => this.#guards.verdicts.rule,
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,

@@ -117,7 +117,7 @@ export class HttpServer {
     this.#node = node;
     this.#requestTimeout = options.requestTimeout ?? DEFAULT_REQUEST_TIMEOUT_MS;
     this.#onError = options.onError ?? (() => undefined);
-    const sources: NodeSources = { status: () => node.status, storage, transport };
+    const sources: NodeSources = { status: () => node.status, storage, transport, upgrade: options.upgrade };
     const {
       directory,
       storeStats = () => ({ keys: machine.size, bytes: 0, usedBytes: 0, quotaBytes: 0, revision: 0, watchers: 0 }),

@@ -7,8 +7,10 @@ import { MemoryBudget } from "../base/memory-budget.js";
 import { KvMachine, type KvResult } from "../kv/machine.js";
 import { SLABS } from "../kv/mvcc/slabs.js";
 import type { ClusterContext } from "../member/context.js";
+import { decisionsIn } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
 import { MemberLifecycle } from "../member/lifecycle.js";
+import { upgradeStatusOf } from "../member/upgrade-status.js";
 import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
 import { MAX_ADDRESS_BYTES } from "../port/cluster/member-address.js";
 import { httpAddressIn } from "../port/cluster/served-node.js";
@@ -305,6 +307,12 @@ export class Server {
       strictMembers: false,
       machine: this.#machine,
       comparedState: () => this.#machine.snapshot(),
+      comparison: {
+        followsSnapshots: () => false,
+        explain: () => "replace each node that serves no reads",
+        rule: () => "largest group",
+        decisions: decisionsIn(this.#persistence.roster),
+      },
       transport,
       storage: this.#persistence.storage,
       snapshots: this.#persistence.snapshots,
@@ -400,6 +408,7 @@ export class Server {
       router: this.#services.router,
       forwarder: this.#services.forwarder,
       identity: () => this.identity,
+      upgrade: () => upgradeStatusOf(machine.space.clusterVersion, credentials !== undefined, this.#config.tlsMode),
       tracer: tracing?.tracer,
       routes: [...this.#services.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],
       kind: this.#kind,

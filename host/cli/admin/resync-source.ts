@@ -2,6 +2,7 @@
 
 import { MEMBER_STATUS_PREFIX } from "../../client/admin-body.js";
 import type { ClusterClient } from "../../client/cluster-client.js";
+import { describeMinority } from "../../replica/context.js";
 import type { Retrier } from "../../server/desired-state/reconcile.js";
 import { askLine } from "../flags/ask-line.js";
 import { tell, UsageError } from "../process/output.js";
@@ -44,9 +45,10 @@ export async function statusOfSource(
 
 /**
  * Asks for confirmation if the source is a doubtful choice.
+ * @returns whether the operator accepts a source that differs from the majority
  * @throws {UsageError} if there is none
  */
-export async function confirmSource({ corrupt, program }: StatusResponse, flags: SourceFlags): Promise<void> {
+export async function confirmSource({ corrupt, program }: StatusResponse, flags: SourceFlags): Promise<boolean> {
   const { from, json, yes } = flags;
   const canAsk = json !== true && process.stdin.isTTY && process.stdout.isTTY;
   const confirm = async (question: string) => {
@@ -63,13 +65,14 @@ export async function confirmSource({ corrupt, program }: StatusResponse, flags:
     tell(`warning: ${problem}`);
     await confirm("Was the leader's state right at that time?");
   }
-  // The notices name the member that differs, so its id is easily typed by mistake. Scripts only get the warning.
-  if (corrupt !== true) return;
+  if (corrupt !== true) return yes === true;
+  if (yes !== true && !canAsk) throw new UsageError(describeMinority(from), "bad change");
   tell(
     `warning: member ${from} is the one that differs from the majority. The others will take its state, and lose their own. ` +
       `To repair member ${from} instead, give another member as --from`,
   );
   await confirm(`Replace the majority's state with that of member ${from}?`);
+  return true;
 }
 
 /**

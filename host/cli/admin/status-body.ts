@@ -5,6 +5,7 @@ import { count, raftStatusEntries } from "../../server/cluster/cluster-body.js";
 
 const text = v.optional(v.string());
 const flag = v.optional(v.boolean());
+const listOf = <Item extends v.GenericSchema>(item: Item) => v.pipe(v.array(item), v.readonly());
 
 const programSchema = v.object({
   version: count,
@@ -18,7 +19,8 @@ const programSchema = v.object({
   fault: text,
   unreadyReason: text,
   seesDifference: flag,
-  skipped: v.optional(v.pipe(v.array(v.object({ kind: v.string(), name: v.string() })), v.readonly())),
+  difference: v.optional(v.object({ groups: listOf(listOf(count)), parts: listOf(v.string()) })),
+  skipped: v.optional(listOf(v.object({ kind: v.string(), name: v.string() }))),
   platform: v.optional(v.looseObject({ runtime: v.string(), processor: v.string(), database: text })),
   resync: v.optional(v.looseObject({ number: count, unsaved: v.array(count) })),
   overwritten: v.optional(v.object({ index: count, time: v.number(), afterResync: count })),
@@ -45,6 +47,10 @@ export const memberStatusSchema = v.looseObject({
   ...raftStatusEntries,
   snapshotIndex: v.optional(count),
   snapshotActivity: text,
+  /** Boards, and members before release 3.0, lack these three. */
+  release: text,
+  clusterVersion: v.optional(count),
+  tlsMode: text,
   running: flag,
   diskDamaged: flag,
   /** Whether the member's state has been found to be wrong. */

@@ -6,6 +6,7 @@ import { escapeControls } from "../../base/text.js";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import type { ClusterClient } from "../../client/cluster-client.js";
 import { failureOf, parseBody, type Reply } from "../../client/replies.js";
+import { describeGroups } from "../../node/repair/verdict.js";
 import { NO_CODE } from "../../replica/state/bundles.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
@@ -67,7 +68,8 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   const disagreement = checkAgreement(asked.map(({ status }) => status?.program));
   if (flags.json === true) sayJson(report(seen, asked, leader));
   else {
-    for (const line of [...table(seen, asked, leader), ...differenceText(asked), ...standingText(asked)]) say(line);
+    const summary = [...upgradeText(asked), ...differenceText(asked, leader), ...standingText(asked)];
+    for (const line of [...table(seen, asked, leader), ...summary.map(escapeControls)]) say(line);
     const isListed = seen.members.some(({ id }) => id === answered.id);
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
@@ -149,11 +151,31 @@ function withNodeName(reason: string): string {
   return reason.replace(/^(on )?member(?= \d)/, "$1node");
 }
 
-/** The lines for members that differ, while none of them counts as wrong. */
-function differenceText(asked: readonly Asked[]): string[] {
+/** A line for each combination of a release, a cluster version and a TLS mode. Scripts read the table's columns. */
+function upgradeText(asked: readonly Asked[]): string[] {
+  if (asked.every(({ status }) => status?.release === undefined)) return [];
+  const nodes = new Map<string, number[]>();
+  for (const { id, status } of asked) {
+    if (status === undefined) continue;
+    const { clusterVersion, release, tlsMode } = status;
+    const text =
+      release === undefined
+        ? "no release is reported, as by a board or a release before 3.0"
+        : `release ${release}, cluster version ${clusterVersion}, TLS mode ${tlsMode}`;
+    nodes.set(text, [...(nodes.get(text) ?? []), id]);
+  }
+  return [...nodes].map(([text, ids]) => `on ${nameNodes(ids)}: ${text}`);
+}
+
+/** The lines that say which members agree and what differs, and the hint if none of them counts as wrong. */
+function differenceText(asked: readonly Asked[], leader: number): string[] {
+  const informed = asked.filter(({ status }) => status?.program?.difference !== undefined);
+  const { difference } = (informed.find(({ id }) => id === leader) ?? informed[0])?.status?.program ?? {};
+  const details = difference === undefined ? [] : [`the states differ: ${describeGroups(difference)}`];
   if (!asked.some(({ status }) => status?.program?.seesDifference) || asked.some(({ status }) => status?.corrupt))
-    return [];
+    return details;
   return [
+    ...details,
     `the nodes differ, and their notices say why: ${RESYNC_HINT}`,
     "no node has been found to be wrong, so the standings do not show it",
   ];

@@ -4,6 +4,8 @@
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";
+import type { ComparisonPolicy } from "../../node/options.js";
+import type { Decision } from "../../node/repair/verdict.js";
 import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 
@@ -57,6 +59,19 @@ export interface MemberFacts {
   readonly hasRenamedSnapshots?: true;
   /** The latest resync order that a replica knows. */
   readonly resync?: ResyncOrder;
+  /** The winners of the verdict on the members' states, while one is in force (node/repair/verdict.ts). */
+  readonly verdict?: Decision | undefined;
+}
+
+/** Keeps the winners of verdicts in a record: see `ComparisonPolicy.decisions`. */
+export function decisionsIn(
+  record: Pick<MemberRecord, "facts" | "update">,
+): NonNullable<ComparisonPolicy["decisions"]> {
+  return {
+    load: () => record.facts.verdict,
+    // A write that fails is made up for by the next one.
+    save: (verdict) => void record.update({ verdict }).catch(() => undefined),
+  };
 }
 
 export class MemberRecord<Facts extends MemberFacts = MemberFacts> {

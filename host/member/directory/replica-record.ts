@@ -55,8 +55,10 @@ export interface Facts extends MemberFacts {
   readonly wrongUpTo?: number;
   /** The peers that have had another outcome or state since the last resync. */
   readonly differingPeers?: readonly NodeId[];
-  /** Set once the members are known to have had one state, so that any difference binds them (replica/divergence/verdicts.ts). */
+  /** Set if any difference between the members binds them (replica/divergence/verdicts.ts). */
   readonly isProven?: true;
+  /** Set from the time when a majority has had another outcome, until a resync. Only a store without a digest has it. */
+  readonly isOutvoted?: true | undefined;
   /** The paths of the fields in `initial` of the code that has run last (replica/upgrades/state-checks.ts). */
   readonly initialFields?: { readonly version: number; readonly paths: readonly string[] } | undefined;
   /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
@@ -69,9 +71,9 @@ export interface Facts extends MemberFacts {
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */
   readonly intactIndex?: number | undefined;
-  /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
+  /** The highest index at which a peer's state has replaced this member's, or a snapshot its durable store. */
   readonly copiedIndex?: number;
-  /** The machine's version in the last such state. Older records lack it. */
+  /** The machine's version in the last such state of a durable store. Older records lack it. */
   readonly copiedVersion?: number;
   /** The index that a state needs for this joined member to run the log on it (copying/earlier-programs.ts). */
   readonly joinedAt?: number;

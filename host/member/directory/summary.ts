@@ -23,6 +23,7 @@ export interface RecordSummary {
   readonly skipped?: Facts["skipped"];
   readonly skipRules?: Facts["skipRules"];
   readonly bundles?: Facts["bundles"];
+  readonly isProven?: boolean;
   readonly cluster: bigint;
   readonly identity: bigint;
   readonly hasLeft: boolean;
@@ -56,7 +57,8 @@ const READERS: Record<Exclude<MemberKind, "groups">, Reader> = {
     const facts = parseFacts<Facts>(new OwnerFile(directory, fileSystem, RECORD_FILE).read());
     if (facts === undefined) return { damage: `${directory}/${RECORD_FILE} is damaged` };
     const { bundles, failedActivations, hasLeft, id, machine, skipped, skipRules } = facts;
-    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped, skipRules, bundles };
+    const [identity, isProven] = [BigInt(facts.identity), facts.isProven === true];
+    return { id, machine, identity, hasLeft, failedActivations, skipped, skipRules, bundles, isProven };
   },
   server(directory) {
     const record = readNodeRecord(directory);

@@ -50,7 +50,7 @@ export interface RepairCoordinatorOptions
   readonly snapshotOwner: Snapshots;
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
-  readonly handOver: () => Promise<void>;
+  readonly handOver: (successor: NodeId) => Promise<void>;
   /**
    * Has the node leave Raft and call {@link RepairCoordinator.repair}.
    * @returns false if that must wait
@@ -102,8 +102,21 @@ export class RepairCoordinator {
       const holdings = context.running ? this.#live : this.#startup?.repair.salvaged;
       if (holdings === undefined) throw new Error("the node is starting");
       const deadline = context.now() + context.core.plan.electionTimeout;
-      return respond(holdings, snapshotOwner, bytes, from, () => context.now() < deadline);
+      // The comparison reads its note only once the storage is open.
+      const withholds = () => this.withholdsState || (!context.running && storage.repair?.isOutlier === true);
+      return respond(holdings, snapshotOwner, bytes, from, { hasTime: () => context.now() < deadline, withholds });
     });
+  }
+
+  /** Whether the node's state is known to be wrong. This is the only place that decides it. */
+  get isCorrupt(): boolean {
+    const isOutlier = this.comparison?.isOutlier === true;
+    return this.#options.comparison?.isCorrupt?.(isOutlier) ?? isOutlier;
+  }
+
+  /** Whether no peer may get this node's snapshots. A peer with a copy would count as a second opinion. */
+  get withholdsState(): boolean {
+    return this.isCorrupt || this.#options.comparison?.withholdsState?.() === true;
   }
 
   get health(): NodeHealth {
@@ -216,7 +229,6 @@ export class RepairCoordinator {
       store: snapshots,
       snapshots: snapshotOwner,
       client: this.#client,
-      isCorrupt: () => this.comparison?.isOutlier === true,
       restart: (cause) => {
         if (restart(cause)) this.#live = this.#createLiveRepair(log);
       },

@@ -41,8 +41,6 @@ export interface LiveRepairOptions {
   readonly store: SnapshotStore | undefined;
   readonly snapshots: Pick<Snapshots, "demand" | "kept" | "newest" | "renew">;
   readonly client: RepairClient;
-  /** Whether the node's state is suspected of being wrong. */
-  readonly isCorrupt: () => boolean;
   /** Has the node leave Raft and repair its disk as at a start, if it can do so now. */
   readonly restart: (cause: DamageError) => void;
   /** Waits for so many election timeouts. Rejects when the node is stopped. */
@@ -115,7 +113,7 @@ export class LiveRepair implements Holdings {
   }
 
   async inventory(): Promise<Inventory> {
-    const { context, isCorrupt, log, sleep, snapshots, storage } = this.#options;
+    const { context, log, sleep, snapshots, storage } = this.#options;
     const { core } = context;
     const snapshot = snapshots.newest;
     const known = snapshot === undefined ? [] : [{ bytes: snapshot.bytes, index: snapshot.index, term: snapshot.term }];
@@ -130,7 +128,7 @@ export class LiveRepair implements Holdings {
       commit: core.commit,
       bound: newest([...known, ...spans.slice(-1).map(({ last, term }) => ({ index: last, term }))]),
       spans,
-      snapshots: known.filter(({ index }) => !this.#damagedSnapshots.has(index) && !isCorrupt()),
+      snapshots: known.filter(({ index }) => !this.#damagedSnapshots.has(index)),
       configuration: { index: core.configurationIndex, members },
     };
     // A leader whose term is not durable may use that term again for other entries.

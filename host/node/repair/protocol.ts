@@ -56,19 +56,26 @@ export function decodeJson<T>(bytes: Uint8Array): T {
   return JSON.parse(new TextDecoder().decode(bytes));
 }
 
-/** @param hasTime whether another chunk may be read. The peer cannot tell a slow disk from a node that hangs */
+interface Limits {
+  /** Whether another chunk may be read. The peer cannot tell a slow disk from a node that hangs. */
+  hasTime(): boolean;
+  /** Whether the node's snapshots may hold a wrong state. */
+  withholds(): boolean;
+}
+
 export async function respond(
   holdings: Holdings,
   snapshots: Pick<Snapshots, "edition" | "isUnchanged">,
   bytes: Uint8Array,
   from: NodeId,
-  hasTime: () => boolean,
+  { hasTime, withholds }: Limits,
 ): Promise<Uint8Array> {
   const request = decodeJson<Request & { readonly wanted?: number }>(bytes);
   if (request.get === "inventory") {
     const { edition } = snapshots;
     const inventory = await holdings.inventory();
-    return encodeJson({ ...inventory, snapshots: inventory.snapshots.map((snapshot) => ({ ...snapshot, edition })) });
+    const offered = withholds() ? [] : inventory.snapshots;
+    return encodeJson({ ...inventory, snapshots: offered.map((snapshot) => ({ ...snapshot, edition })) });
   }
   if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
   const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
@@ -88,6 +95,7 @@ export async function respond(
   }
   if (request.get === "snapshot" && !snapshots.isUnchanged(request.index, request.edition))
     throw new Error(`snapshot ${request.index} was replaced`);
+  if (request.get === "snapshot" && withholds()) throw new Error("the node's state may be wrong");
   return concat(chunks);
 }
 

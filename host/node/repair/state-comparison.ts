@@ -3,7 +3,8 @@
  *
  * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
  * sends the result to all. verdict.ts says which members are outliers, and serve no reads until they agree in a later round.
- * An outlier notes that on its disk, because its state usually survives a restart, and the leader may not know.
+ * An outlier notes that on its disk, because its state usually survives a restart, and the leader may not know. Each
+ * member also keeps the winners, and reports them with its digest.
  *
  * A board, or a member without a digest, leads no rounds. A member whose leader does not respond leads a round itself.
  */
@@ -22,7 +23,17 @@ import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
 import { type Counts, RoundOrder } from "./round-order.js";
-import { type Corruption, describeVerdict, judge, NO_CORRUPTION, sortedIds } from "./verdict.js";
+import {
+  type Corruption,
+  type Decision,
+  decisionOf,
+  describeVerdict,
+  differingParts,
+  isTieBreak,
+  judge,
+  NO_CORRUPTION,
+  sortedIds,
+} from "./verdict.js";
 
 /** The usual interval between comparisons, in ms, and the average hashing rate that limits it for large states. */
 const INTERVAL_MS = 30_000;
@@ -50,8 +61,6 @@ interface DigestRequest {
   readonly timeout: number;
   /** The way in which the state is read. Members that differ in it are not compared: see `ComparisonPolicy.method`. */
   readonly method?: string;
-  /** Always set. Without it, a member of the previous release responds with the bare text. */
-  readonly wantsCounts?: boolean;
 }
 
 interface Digest {
@@ -60,7 +69,12 @@ interface Digest {
   readonly counts?: Counts;
   /** Whether the member is an outlier already. A leader that has restarted does not know that. */
   readonly isOutlier?: boolean;
+  readonly decision?: Decision | undefined;
+  /** Whether the member can tell the hashes of its state's parts. */
+  readonly hasParts?: boolean;
 }
+
+type Parts = Readonly<Record<string, string>>;
 
 /** The result of a comparison, as its leader sends it. `compared` are the members that took part. */
 interface Announcement {
@@ -74,6 +88,8 @@ type Request =
   | DigestRequest
   /** Asks for the latest result. A member sends it after its start, or when a comparison is overdue. */
   | { readonly get: "result"; readonly isOverdue?: boolean }
+  /** Asks for the parts of the digest at this index. It is sent only if the digests differ. */
+  | { readonly get: "parts"; readonly index: number }
   | Announcement;
 
 export interface StateComparisonOptions {
@@ -89,13 +105,16 @@ export interface StateComparisonOptions {
   readonly isSettled: () => boolean;
   /** The size of the newest snapshot. */
   readonly stateBytes: () => number;
-  readonly handOver: () => Promise<void>;
+  /** Transfers the lead to a member, or with 0 to any. It never rejects. */
+  readonly handOver: (successor: NodeId) => Promise<void>;
 }
 
 export class StateComparison {
   result = NO_CORRUPTION;
   /** The index of the last round that this node took part in, if a majority has outvoted it there. */
   differedAt: number | undefined;
+  /** The winners of the last verdict that this node has heard of, in any run. */
+  decision: Decision | undefined;
   readonly #options: StateComparisonOptions;
   readonly #order: RoundOrder;
   /** The state includes the commands up to this index, at least in part. */
@@ -103,6 +122,10 @@ export class StateComparison {
   /** The digest that waits for its index. */
   #wanted: { readonly index: number; settle(state?: State): void } | undefined;
   #announcement: Announcement | undefined;
+  /** The index of the last round that has compared this node in this run. */
+  #comparedAt = 0;
+  /** The parts of this node's last digest. */
+  #parts: { readonly index: number; readonly hashes: Parts | undefined } | undefined;
   #isHashing = false;
   #isBusy = false;
   /** Whether the disk says that this node is an outlier, and whether that is being changed. */
@@ -131,6 +154,7 @@ export class StateComparison {
   /** Loads the record of whether this node is an outlier. Call it once the storage is open. */
   load(): void {
     const { context, note, policy } = this.#options;
+    this.decision = policy?.decisions?.load();
     this.#isNoted = note?.isOutlier === true;
     if (!this.#isNoted || this.isOutlier) return;
     this.result = { index: 0, outliers: [context.id], disputed: [] };
@@ -143,7 +167,17 @@ export class StateComparison {
     this.result = NO_CORRUPTION;
     this.differedAt = undefined;
     this.#announcement = undefined;
+    this.#decide(undefined);
     this.#save().catch(() => undefined);
+  }
+
+  /** Takes a peer's word for a tie-break that this node has missed. It then serves nothing until it is compared. */
+  learn(decision: Decision): void {
+    const { id } = this.#options.context;
+    if (this.isOutlier || decision.index <= this.#comparedAt || decision.winners?.includes(id) !== false) return;
+    if (decision.index <= (this.decision?.index ?? 0)) return;
+    this.#isRoundWanted = true;
+    this.#adopt({ ...decision, outliers: [id], disputed: [] });
   }
 
   /** Call this before the machine applies the command at `index`, so that a waiting digest can read the state first. */
@@ -201,8 +235,10 @@ export class StateComparison {
     if (this.#isDue()) await this.#round();
     // An outlier that has missed its verdict would serve until the next round.
     else if (this.#announcement !== undefined) this.#announce(this.#announcement, this.result.outliers);
-    // Its responses to writes and its snapshots come from the wrong state. A replica picks its successor itself.
-    if (this.isOutlier && context.core.role === Role.LEADER && policy?.rule === undefined) await handOver();
+    // Its responses to writes come from the wrong state. A replica picks its successor itself.
+    if (!this.isOutlier || context.core.role !== Role.LEADER || policy?.isCorrupt !== undefined) return;
+    const isVoter = (id: NodeId) => (context.core.rolesOf(id) & MemberRole.VOTER) !== 0;
+    await handOver(this.decision?.largestGroup?.find(isVoter) ?? 0);
   }
 
   #announce(announcement: Announcement, members: readonly NodeId[]): void {
@@ -258,7 +294,7 @@ export class StateComparison {
     const isLeader = core.role === Role.LEADER;
     const members = this.#members();
     const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
-    if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return true;
+    if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION && this.decision === undefined) return true;
     this.#isRoundWanted &&= !isLeader;
     this.#lastIndex = core.last;
     const method = policy?.method?.() ?? "";
@@ -266,26 +302,26 @@ export class StateComparison {
       get: "digest",
       index: core.last,
       timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.#cost),
-      wantsCounts: true,
       ...(method !== "" && { method }),
     } as const;
     const counts = this.#order.countRound();
-    const digests = new Map<NodeId, string>();
-    const knownOutliers: NodeId[] = [];
+    const responses = new Map<NodeId, Digest>();
     const ask = async (member: NodeId) => {
       const digest = await (member === id ? this.#countedDigest(request) : this.#ask<Digest>(member, request));
       Object.assign(counts, digest?.counts);
-      if (digest?.text) digests.set(member, digest.text);
-      if (digest?.isOutlier === true) knownOutliers.push(member);
+      if (digest?.text) responses.set(member, digest);
     };
     await Promise.all(holders.map(ask));
+    const digests = new Map([...responses].map(([member, { text }]) => [member, text]));
+    const parts = new Set(digests.values()).size > 1 ? await this.#findParts(request.index, responses) : [];
     this.#lastRound = context.now();
     onDigests?.(digests);
-    const before = { ...this.result, outliers: sortedIds(this.result.outliers, knownOutliers) };
+    const learners = members.filter((member) => !hasRole(member, MemberRole.VOTER)).map((member) => member.id);
     const rule = policy?.rule?.() ?? "majority";
-    const round = { index: request.index, digests, members: holders, rule, trusted: policy?.trusted?.() };
+    const round = { index: request.index, digests, members: holders, learners, rule, trusted: policy?.trusted?.() };
     // The only state is the right one.
-    const result = judge(holders.length > 1 ? before : NO_CORRUPTION, round);
+    const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, round);
+    const result = parts.length > 0 ? { ...verdict, parts } : verdict;
     const compared = digests.size >= Math.min(2, holders.length) ? holders.filter((each) => digests.has(each)) : [];
     const announcement = { get: "nothing", result, compared, counts } as const;
     this.#receive(announcement);
@@ -294,6 +330,31 @@ export class StateComparison {
     const everybody = members.map((member) => member.id);
     this.#announce(announcement, everybody);
     return compared.length === holders.length;
+  }
+
+  /** The verdict before a round, as far as this node and those that take part remember it. */
+  #earlierVerdict(responses: ReadonlyMap<NodeId, Digest>): Corruption {
+    const { disputed, index, outliers } = this.result;
+    const noted = [...responses].flatMap(([member, { isOutlier }]) => (isOutlier === true ? member : []));
+    const decisions = [this.decision, ...[...responses.values()].map(({ decision }) => decision)];
+    const [latest] = decisions.flatMap((each) => each ?? []).sort((one, other) => other.index - one.index);
+    return { ...this.result, ...latest, index, disputed, outliers: sortedIds(outliers, noted) };
+  }
+
+  /** Names the parts in which the states of a round differ. One member with each state is asked. */
+  async #findParts(index: number, responses: ReadonlyMap<NodeId, Digest>): Promise<string[]> {
+    const { id } = this.#options.context;
+    const byState = new Map(
+      [...responses].flatMap(([member, { hasParts, text }]) => (hasParts ? [[text, member]] : [])),
+    );
+    const ask = (member: NodeId) =>
+      member === id ? this.#partsAt(index) : this.#ask<Parts | null>(member, { get: "parts", index });
+    const states = await Promise.all([...byState.values()].map(ask));
+    return differingParts(states.filter((state) => state !== null && state !== undefined));
+  }
+
+  #partsAt(index: number): Parts | null {
+    return (this.#parts?.index === index && this.#parts.hashes) || null;
   }
 
   async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
@@ -305,6 +366,7 @@ export class StateComparison {
     }
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
     if (request.get === "digest") return encodeJson(await this.#countedDigest(request));
+    if (request.get === "parts") return encodeJson(this.#partsAt(request.index));
     this.#receive(request);
     return encodeJson(null);
   }
@@ -321,7 +383,9 @@ export class StateComparison {
 
   /** Sends a request to a member; undefined if it does not answer. */
   async #ask<T = Corruption>(member: NodeId, request: Request): Promise<T | undefined> {
-    const timeout = request.get === "digest" ? request.timeout : TIMEOUT_MS;
+    const { electionTimeout } = this.#options.context.core.plan;
+    // A verdict waits for the parts.
+    const timeout = request.get === "digest" ? request.timeout : request.get === "parts" ? electionTimeout : TIMEOUT_MS;
     try {
       return decodeJson<T>(
         await this.#options.requests.request(member, RequestKind.DIGEST, encodeJson(request), { timeout }),
@@ -334,7 +398,11 @@ export class StateComparison {
 
   async #countedDigest(request: DigestRequest): Promise<Digest> {
     const text = await this.#digest(request);
-    return text === undefined ? { text: "" } : { text, counts: this.#order.countDigest(), isOutlier: this.isOutlier };
+    if (text === undefined) return { text: "" };
+    const { decision, isOutlier } = this;
+    const hashes = this.#options.policy?.parts?.();
+    this.#parts = { index: request.index, hashes };
+    return { text, counts: this.#order.countDigest(), isOutlier, decision, ...(hashes && { hasParts: true }) };
   }
 
   /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */
@@ -402,6 +470,12 @@ export class StateComparison {
     }
   }
 
+  #decide(decision: Decision | undefined): void {
+    const textOf = (each: Decision | undefined) => `${each?.winners}/${isTieBreak(each)}`;
+    if (textOf(decision) !== textOf(this.decision)) this.#options.policy?.decisions?.save(decision);
+    this.decision = decision;
+  }
+
   /** @param compared the members that took part in the round, if it has just ended */
   #adopt(result: Corruption, compared: readonly NodeId[] = []): void {
     const { context, policy } = this.#options;
@@ -413,8 +487,12 @@ export class StateComparison {
     const outliers = sortedIds(result.outliers, remains ? [id] : []);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const isCorrupt = outliers.length + disputed.length > 0;
-    if (compared.includes(id))
+    if (compared.includes(id)) {
+      this.#comparedAt = index;
       this.differedAt = outliers.includes(id) && largestGroup === undefined ? index : undefined;
+    }
+    // A leader that has restarted may know no winners either, until it has compared.
+    if (compared.length > 0 || result.winners !== undefined) this.#decide(decisionOf(result));
     this.#hasResult = true;
     this.result = isCorrupt ? { ...result, outliers } : NO_CORRUPTION;
     policy?.onResult?.([...outliers, ...disputed], compared);

@@ -52,6 +52,8 @@ export interface SnapshotsOptions {
    * @returns whether it will be replaced
    */
   readonly onDamage: (error: DamageError, index: number) => boolean;
+  /** Whether followers must wait for another leader's snapshot, because this node's state may be wrong. */
+  readonly withholdsState: () => boolean;
   readonly promises: PromiseMonitor;
   readonly runtime?: Runtime;
   /** Spreads the reading and writing of snapshots over several ticks. */
@@ -288,7 +290,7 @@ export class Snapshots {
     const newest = this.#newest;
     if (newest === undefined || store === undefined || newest.index !== index) return SnapshotResult.FAILED;
     if (!witness) {
-      if (!this.isUnchanged(index)) return SnapshotResult.LATER;
+      if (!this.isUnchanged(index) || this.#options.withholdsState()) return SnapshotResult.LATER;
       this.#sent = { index, inTerm: this.#context.core.term };
       return readFrom(store, index, offset, into, this.#options.onDamage);
     }

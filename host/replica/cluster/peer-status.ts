@@ -2,6 +2,7 @@
 
 import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
+import type { Decision } from "../../node/repair/verdict.js";
 import type { StandingName } from "../standing.js";
 import type { BundleState } from "../state/bundles.js";
 import type { SkipVerdict } from "../state/interpreter.js";
@@ -40,8 +41,10 @@ export interface ProgramStatus {
   readonly deployedUpTo: number;
   /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference: boolean;
-  /** Whether the members are known to have had one state. See divergence/verdicts.ts. */
+  /** Whether every difference between the members binds them. See divergence/verdicts.ts. */
   readonly isProven?: boolean;
+  /** The last verdict on the members' states, if no majority has decided it. */
+  readonly tieBreak?: Decision | undefined;
   readonly platform?: MemberPlatform | undefined;
   /** The latest resync order that the member knows. */
   readonly resync: ResyncOrder;

@@ -57,11 +57,12 @@ export function appliedFromLog(record: ReplicaRecord, storedIndex: number): numb
 
 /**
  * Records that a copy is about to replace the store. It waits until the whole record is durable, because the next start
- * needs the record to pass over the entries that the copy covers.
+ * needs the record to pass over the entries that the copy covers. A state in memory may be lost before its snapshot,
+ * and the record then tells the next start that callers have heard of commands up to this index.
  * @throws {StateNeededError} if the replica stops first
  */
 export async function recordCopiedStore(context: ProgramContext, index: number, version: number): Promise<void> {
-  const { heartbeat, id, notices, record, runtime, signal } = context;
+  const { heartbeat, id, notices, record, runtime, signal, store } = context;
   const report = (error: unknown) => {
     const problem = `member ${id} cannot write ${record.name} before it replaces its state`;
     const message = `${problem}, and tries again: ${reasonOf(error)}`;
@@ -69,7 +70,8 @@ export async function recordCopiedStore(context: ProgramContext, index: number, 
     return false;
   };
   const copiedIndex = Math.max(index, record.facts.copiedIndex ?? 0);
-  while (!(await record.update({ copiedIndex, copiedVersion: version }).then(() => true, report))) {
+  const facts = { copiedIndex, ...(store.durability !== undefined && { copiedVersion: version }) };
+  while (!(await record.update(facts).then(() => true, report))) {
     await sleep(runtime, heartbeat, signal);
     if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
   }

@@ -81,9 +81,7 @@ export class StateReplacement {
     this.#transfer.open();
   }
 
-  /**
-   * Runs just before a durable store is replaced. It may have been reopened for another bundle since the copy began.
-   */
+  /** Runs just before the store is replaced. It may have been reopened for another bundle since the copy began. */
   async beforeRestore(index: number, version: number): Promise<void> {
     await recordCopiedStore(this.context, index, version);
     if (this.keepsOldStore) this.context.store.durability?.isolation?.keepAside();

@@ -16,6 +16,8 @@ import { disputesSkip, foretellsDispute } from "./skip-disputes.js";
 
 /** The most records of outcomes that one response passes to a peer. */
 const MAX_LENT = 1 << 16;
+const CURE =
+  "A resync mends the states, but not a cause in the code or the settings: the members would soon differ again";
 const HINT =
   `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit as a ` +
   "bundle, or with a higher version and previous";
@@ -32,6 +34,8 @@ export class EditDetector implements PeerSubscriber {
 
   /** By peer, the index of a different outcome. It counts until either member has loaded a later state. */
   readonly #differences = new Map<NodeId, number>();
+  /** By peer, its first outcome that differs from this member's. Peers with the same one agree with each other. */
+  readonly #otherOutcomes = new Map<NodeId, string>();
 
   constructor(
     context: ProgramContext,
@@ -44,6 +48,14 @@ export class EditDetector implements PeerSubscriber {
   get peersWithOtherOutcomes(): NodeId[] {
     const { interpreter, peers } = this.#context;
     return peers().filter((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
+  }
+
+  /** The peers that agree on an outcome which this member has not had, if they are a majority of the members. */
+  get outvotedBy(): NodeId[] | undefined {
+    const peers = this.#context.peers();
+    return [...this.#otherOutcomes.values()]
+      .map((outcome) => peers.filter((peer) => this.#otherOutcomes.get(peer) === outcome))
+      .find((group) => 2 * group.length > peers.length + 1);
   }
 
   /** Forgets a difference once either member has loaded a later state. The comparison of states then takes over. */
@@ -60,7 +72,7 @@ export class EditDetector implements PeerSubscriber {
 
   /** Forgets the differences so far, which a resync makes void. Any later one is reported again. */
   forget(): void {
-    for (const each of [this.#differences, this.#edited, this.#reported]) each.clear();
+    for (const each of [this.#differences, this.#otherOutcomes, this.#edited, this.#reported]) each.clear();
     this.#keepDifferingPeers([]);
     this.platforms.forgetEarlier();
   }
@@ -68,7 +80,7 @@ export class EditDetector implements PeerSubscriber {
   /** Forgets removed members, whose programs explain no later difference. Call this regularly. */
   forgetRemovedPeers(): void {
     const peers = this.#context.peers();
-    for (const each of [this.#compared, this.#differences, this.#edited, this.#reported])
+    for (const each of [this.#compared, this.#differences, this.#otherOutcomes, this.#edited, this.#reported])
       for (const peer of each.keys()) if (!peers.includes(peer)) each.delete(peer);
     this.#keepDifferingPeers(this.#differingPeers.filter((peer) => peers.includes(peer)));
   }
@@ -175,6 +187,8 @@ export class EditDetector implements PeerSubscriber {
     const command = found.name === undefined ? "the command" : nameCommands([found.name]);
     const evidence = `${command} at index ${found.index} has different outcomes on ${nameMembers([id, peer])}`;
     this.previous.outcomeDiffers(peer, found.index, evidence);
+    // A peer that runs `previous` is no standard for this member.
+    if (!isUpgraded) this.#otherOutcomes.set(peer, `${found.index} ${found.checksum}`);
     if (this.#reported.has(peer) || this.previous.fault !== undefined) return;
     this.#reported.add(peer);
     // A peer with a wrong `previous` is healed without a resync.
@@ -186,7 +200,7 @@ export class EditDetector implements PeerSubscriber {
     notice({ kind: "programs-differ", message: `${evidence}: ${hint}` });
   }
 
-  /** The likely cause of a difference between members, with a hint. */
+  /** The likely causes of a difference between members, the likeliest first, with a hint. */
   explain(): string {
     const { id, interpreter, node, record } = this.#context;
     const { disputed = [], outliers = [] } = node.health.corruption ?? {};
@@ -202,11 +216,15 @@ export class EditDetector implements PeerSubscriber {
       : "";
     const platforms = this.platforms.explain();
     if (platforms !== undefined)
-      return `${platforms}, which can change the results of arithmetic and of SQL.${except} Give all members the same platform and program, and ${RESYNC_HINT}`;
-    if (interpreter.versions.bundle !== undefined)
-      return `all members run the same bundle, so a command is not deterministic, it reads an environment variable or a package outside the bundle that differs, or a state is damaged or was edited by hand.${except} simulate() finds most nondeterminism. Correct the cause, and ${RESYNC_HINT}`;
-    if (this.#reported.size > 0)
-      return `the programs differ, unless a command is not deterministic or reads an environment variable that differs, or a state is damaged or was edited by hand. ${HINT}`;
-    return `if the programs or their environment variables differ, go back to the earlier ones. A state may also have been edited by hand.${except} Then ${RESYNC_HINT}`;
+      return `${platforms}, which can change the results of arithmetic and of SQL.${except} ${CURE}. Give all members the same platform and program, and ${RESYNC_HINT}`;
+    const causes = [
+      "a command reads the clock or randomness, perhaps through a package",
+      interpreter.versions.bundle === undefined
+        ? "the members' programs or environment variables differ"
+        : "it reads an environment variable, or a package outside the bundle, that differs between the members",
+      "a state is damaged or was edited by hand",
+    ];
+    const list = causes.map((cause, at) => `(${at + 1}) ${cause}`).join(", ");
+    return `the likely causes are ${list}. simulate() finds most of the first kind.${except} ${CURE}. Remove the cause, and then ${RESYNC_HINT}`;
   }
 }

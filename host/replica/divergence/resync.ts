@@ -25,7 +25,14 @@ import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isMajority, isResyncPending, isResyncSource, type ProgramContext, peersToAsk } from "../context.js";
+import {
+  describeMinority,
+  isMajority,
+  isResyncPending,
+  isResyncSource,
+  type ProgramContext,
+  peersToAsk,
+} from "../context.js";
 import { backupOfState } from "../copying/state-backup.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
 import type { ReplicaParts } from "../parts.js";
@@ -35,6 +42,14 @@ import { disagreeOnRule } from "./skip-disputes.js";
 
 /** The most attempts to compare the source's state with the others' before a resync. */
 const MAX_ROUNDS = 3;
+
+export interface ResyncRequest {
+  readonly from: NodeId;
+  /** The number of the order that the sender has seen at the receiver. */
+  readonly after: number;
+  /** Whether to refuse a source whose state is a minority's. */
+  readonly refusesMinority?: boolean;
+}
 
 /** The later of two orders, or the progress that either copy of one order knows. */
 export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
@@ -53,8 +68,8 @@ export class Resync implements PeerSubscriber {
   #following: Promise<void> | undefined;
   /** The number of the latest order when this run last saved its state from a snapshot. */
   #savedAfter: number | undefined;
-  /** The order that was current when this run last took part in a comparison of states. */
-  #comparedUnder: ResyncOrder | undefined;
+  /** Whether an order has given this member the chosen state, or left it that state, since its last comparison. */
+  #isChosen: boolean;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
 
   constructor(
@@ -63,7 +78,9 @@ export class Resync implements PeerSubscriber {
     private readonly replacement: StateReplacement,
     private readonly edits: EditDetector,
     private readonly files: Pick<ReplicaParts, "disk" | "writeBackup">,
-  ) {}
+  ) {
+    this.#isChosen = this.order.unsaved.includes(context.id);
+  }
 
   get order(): ResyncOrder {
     return this.context.record.facts.resync ?? NO_RESYNC;
@@ -92,26 +109,27 @@ export class Resync implements PeerSubscriber {
     return sound.length < members.length ? sound : undefined;
   }
 
-  /** Whether this member has the state that the operator has chosen, whatever an earlier comparison has found. */
+  /**
+   * Whether this member has the state that the operator has chosen, whatever an earlier comparison has found. A later
+   * one counts, unless no other member has that state yet.
+   */
   get overrulesVerdict(): boolean {
-    const { context } = this;
-    return (
-      isResyncSource(context) || (this.#comparedUnder !== this.order && this.trusted?.includes(context.id) === true)
-    );
+    return !this.#isPending && (this.#isChosen || this.trusted?.length === 1);
   }
 
   noteComparison(compared: readonly NodeId[]): void {
-    if (compared.includes(this.context.id)) this.#comparedUnder = this.order;
+    const { id } = this.context;
+    if (compared.includes(id) && !this.order.unsaved.includes(id)) this.#isChosen = false;
   }
 
   /**
    * Gives the order to resync from a member. A request may arrive twice, or much later.
-   * @param after the number of the order that the sender has seen here
    * @throws {BadChangeError}
    */
-  async begin(from: NodeId, after: number): Promise<void> {
+  async begin(request: ResyncRequest): Promise<void> {
+    const { after, from } = request;
     if (after !== this.order.number) return;
-    this.#deciding ??= { from, done: this.#decide(from).finally(() => (this.#deciding = undefined)) };
+    this.#deciding ??= { from, done: this.#decide(request).finally(() => (this.#deciding = undefined)) };
     if (this.#deciding.from !== from)
       throw new BadChangeError(`a resync from member ${this.#deciding.from} is beginning`);
     await this.#deciding.done;
@@ -147,6 +165,7 @@ export class Resync implements PeerSubscriber {
     if (merged === this.order) return;
     // A write that fails is made up for by the next one.
     this.context.record.update({ resync: merged }).catch(() => undefined);
+    this.#isChosen ||= merged.unsaved.includes(this.context.id);
     this.edits.forget();
     // Without a digest, all members copy the source, and no comparison can confirm that.
     if (!this.context.interpreter.versions.isComparable) this.context.node.clearAlarm();
@@ -206,13 +225,14 @@ export class Resync implements PeerSubscriber {
     return this.order.unsaved.includes(id) && !queue.isSealed && !signal.aborted;
   }
 
-  async #decide(from: NodeId): Promise<void> {
+  async #decide({ from, refusesMinority }: ResyncRequest): Promise<void> {
     const { node, record } = this.context;
     await this.monitor.compareAll();
     this.#expectSource(from);
-    const equal = await this.#membersEqualTo(from);
+    const digests = await this.#compareWith(from);
+    if (refusesMinority === true) this.#expectMajority(from, digests);
     const hasMajority = isMajority(this.context, (peer) => this.monitor.statusOf(peer) !== undefined);
-    this.#give(from, equal, hasMajority ? node.term + 1 : 0);
+    this.#give(from, this.#membersEqualTo(from, digests), hasMajority ? node.term + 1 : 0);
     await record.durable().catch(() => undefined);
     await this.monitor.round();
   }
@@ -238,13 +258,27 @@ export class Resync implements PeerSubscriber {
     );
   }
 
-  /** The members that are proven equal to the source. Only a leader whose own machine responds can compare states. */
-  async #membersEqualTo(from: NodeId): Promise<NodeId[]> {
+  /** The notices name the member that differs, so its id is easily typed by mistake. */
+  #expectMajority(from: NodeId, digests: ReadonlyMap<NodeId, string>): void {
+    const sizeOf = (digest: string | undefined) => [...digests.values()].filter((each) => each === digest).length;
+    const isOutnumbered =
+      digests.has(from) && [...digests.values()].some((each) => sizeOf(each) > sizeOf(digests.get(from)));
+    const isCorrupt = new Map(this.monitor.statuses()).get(from)?.standing === "wrong";
+    if (isOutnumbered || isCorrupt) throw new BadChangeError(describeMinority(from));
+  }
+
+  /** The members' digests, if possible with the source's. Only a leader whose own machine responds can compare states. */
+  async #compareWith(from: NodeId): Promise<ReadonlyMap<NodeId, string>> {
     const { electionTimeout, node, queue, runtime, signal } = this.context;
     const responds = await Promise.race([queue.drained().then(() => true), sleep(runtime, electionTimeout, signal)]);
     let digests: ReadonlyMap<NodeId, string> = new Map();
     for (let round = 0; round < MAX_ROUNDS && responds === true && node.isLeader && !digests.has(from); round++)
       await node.compareStates((found) => (digests = found));
+    return digests;
+  }
+
+  /** The members that are proven equal to the source. */
+  #membersEqualTo(from: NodeId, digests: ReadonlyMap<NodeId, string>): NodeId[] {
     const statuses = new Map(this.monitor.statuses());
     const isEqual = (member: NodeId) =>
       digests.get(member) === digests.get(from) &&
@@ -268,7 +302,7 @@ export class Resync implements PeerSubscriber {
       if (index === undefined) continue;
       // The operator has settled all differences up to here.
       interpreter.journal.ignoreUpTo(index);
-      const isRecorded = await succeeds(record.update({ wrongUpTo: index }));
+      const isRecorded = await succeeds(record.update({ wrongUpTo: index, isOutvoted: undefined }));
       if (!isRecorded) await sleep(runtime, this.context.electionTimeout, signal);
       else if (number === this.order.number && (this.hasCopy || !this.#isPending)) {
         invariant((record.durableFacts.wrongUpTo ?? 0) >= index, "a member reports a resync only once it is durable");

@@ -3,19 +3,24 @@
  * as there is a reason.
  *
  *   state      the cluster                                        rule             next
- *   unproven   began before all members could enforce a verdict   see below        proven, once all members agree
- *   proven     was founded later, or has agreed since             largest group
+ *   unproven   began before all members could enforce a verdict   see below        proven
+ *   proven     was founded later, or its operator has asked       largest group
  *
  * The members of an unproven cluster may have differed harmlessly for years, as in a timestamp that nothing reads. So
  * an upgrade must not turn that into an outage. A majority decides where it always has, and the digest that SQLite
- * gets by default only reports. "Proven" is a fact in the record, and spreads with the members' statuses.
+ * gets by default only reports. An agreement alone proves nothing, because a queue may just be empty. The operator
+ * asks with `resync --strict`, or with `strict`, which counts once all members agree. "Proven" is a fact in the
+ * record, and spreads with the members' statuses.
+ *
+ * A store without a digest has only its outcomes. Its member is corrupt from the time when a majority has had another
+ * one, until it has finished a resync.
  */
 
 import type { Rule } from "../../node/repair/verdict.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
-import { isResyncPending, type ProgramContext } from "../context.js";
+import { isResyncPending, nameMembers, type ProgramContext } from "../context.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 import type { EditDetector } from "./edit-detector.js";
 
@@ -31,6 +36,8 @@ export class Verdicts implements PeerSubscriber {
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
     private readonly edits: EditDetector,
+    /** False with `compare: "never"`. */
+    private readonly compares: boolean,
   ) {}
 
   get isProven(): boolean {
@@ -42,44 +49,73 @@ export class Verdicts implements PeerSubscriber {
     return this.context.interpreter.versions.machine.digest?.isImplicit === true ? "report" : "majority";
   }
 
+  /** Whether this member has no digest, and a majority has had another outcome. */
+  get isOutvoted(): boolean {
+    return this.context.record.facts.isOutvoted === true && this.#judgesOutcomes;
+  }
+
   /** Whether the last comparison has found a difference that counts, and is not only reported. */
   get hasDifference(): boolean {
     const { corruption } = this.context.node.health;
-    return corruption !== undefined && (this.rule !== "report" || corruption.outliers.length > 0);
+    return this.isOutvoted || (corruption !== undefined && (this.rule !== "report" || corruption.outliers.length > 0));
   }
 
   /**
-   * Notes that all members have had one state, in a comparison or at the founding. That counts only under a cluster
-   * version in which all know the rule "largest group", and no longer differ by the clock or randomness of SQL.
+   * Makes every later difference binding. That takes a cluster version in which all members know the rule
+   * "largest group", and no longer differ by the clock or randomness of SQL.
    */
-  noteAgreement(clusterVersion = 0): void {
-    if (clusterVersion >= ClusterVersion.PINNED) this.#prove();
+  prove(clusterVersion = this.context.interpreter.versions.clusterVersion): void {
+    if (clusterVersion >= ClusterVersion.PINNED) this.#keepProof();
   }
 
   noteComparison(differing: readonly NodeId[], compared: readonly NodeId[]): void {
-    const { id, interpreter, peers } = this.context;
+    const { id, peers } = this.context;
     const isComplete = compared.length > 1 && [id, ...peers()].every((member) => compared.includes(member));
-    if (isComplete && differing.length === 0) this.noteAgreement(interpreter.versions.clusterVersion);
+    if (isComplete && differing.length === 0 && this.#awaitsProof) this.prove();
   }
 
-  learn(_: NodeId, { isProven }: ProgramStatus): void {
-    if (isProven === true) this.#prove();
+  learn(_: NodeId, { isProven, tieBreak }: ProgramStatus): void {
+    if (isProven === true) this.#keepProof();
+    if (tieBreak !== undefined) this.context.node.learnTieBreak(tieBreak);
   }
 
-  /** On the leader: compares the states if there is a new reason. Call this regularly, and when the leader changes. */
+  /** Judges the outcomes, and on the leader compares the states. Call this regularly, and when the leader changes. */
   check(): void {
     const { node, phases } = this.context;
-    if (!node.isLeader || !phases.hasReached("loaded") || isResyncPending(this.context) || this.#isComparing) return;
+    if (!phases.hasReached("loaded")) return;
+    this.#judgeOutcomes();
+    if (!node.isLeader || isResyncPending(this.context) || this.#isComparing) return;
     const reason = this.#findReason();
     if (reason !== this.#due.reason) this.#due = { reason, rounds: reason === "" ? 0 : MAX_ROUNDS };
     if (this.#due.rounds > 0) void this.#compare();
   }
 
+  get #judgesOutcomes(): boolean {
+    return this.compares && !this.context.interpreter.versions.isComparable;
+  }
+
+  /** Whether the machine is strict, and only lacks an agreement of all members. */
+  get #awaitsProof(): boolean {
+    const { clusterVersion, machine } = this.context.interpreter.versions;
+    return !this.isProven && machine.strict !== undefined && clusterVersion >= ClusterVersion.PINNED;
+  }
+
+  #judgeOutcomes(): void {
+    const { id, notice, record } = this.context;
+    if (!this.#judgesOutcomes || !this.isProven || this.isOutvoted || record.facts.resync?.unsaved.includes(id)) return;
+    const majority = this.edits.outvotedBy;
+    if (majority === undefined) return;
+    // A write that fails is made up for by the next one.
+    record.update({ isOutvoted: true }).catch(() => undefined);
+    const finding = `${nameMembers(majority)} agree on an outcome that member ${id} has not had, so it serves no calls`;
+    notice({ kind: "corrupt", message: `${finding}: ${this.edits.explain()}` });
+  }
+
   /** A text that changes whenever a comparison may have another result than the last; "" if none is needed. */
   #findReason(): string {
-    const { interpreter, node, record } = this.context;
+    const { node, record } = this.context;
     const alarmed = this.monitor.statuses().flatMap(([member, status]) => (status?.seesDifference ? member : []));
-    const mayProve = !this.isProven && interpreter.versions.clusterVersion >= ClusterVersion.PINNED;
+    const mayProve = this.#awaitsProof;
     if (alarmed.length === 0 && !mayProve) return "";
     return JSON.stringify([node.term, alarmed, mayProve, this.edits.peersWithOtherOutcomes, record.facts.resync]);
   }
@@ -90,7 +126,7 @@ export class Verdicts implements PeerSubscriber {
     this.#isComparing = false;
   }
 
-  #prove(): void {
+  #keepProof(): void {
     // A write that fails is made up for by the next one.
     if (!this.isProven) this.context.record.update({ isProven: true }).catch(() => undefined);
   }

@@ -85,6 +85,7 @@ export class Replay {
       failedActivations: Object.fromEntries(failures),
       skips: new Skips({ facts: options.stored.record }),
       rules: new SkipRules({ facts: options.stored.record }),
+      isProven: () => options.stored.record.isProven === true,
       onActivated: (before, index) => {
         if (before.version !== this.version) this.activatedAt = index;
       },

@@ -7,6 +7,7 @@ import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness, NO_VOTER_YET, STATE_DIFFERS } from "../../member/readiness.js";
+import { type UpgradeStatus, upgradeStatusOf } from "../../member/upgrade-status.js";
 import {
   BadChangeError,
   ChangePendingError,
@@ -38,6 +39,12 @@ const RETRY_MS = 20;
 /** Stores or sends the contents of a backup. `info.bytes` is their length. */
 export type BackupSink<Result> = (info: SnapshotInfo, pieces: AsyncIterable<Uint8Array>) => Promise<Result>;
 
+export interface ResyncOptions {
+  readonly refusesMinority?: boolean;
+  /** Whether every later difference binds the members, although the cluster is older than that rule. */
+  readonly isStrict?: boolean;
+}
+
 export class Operations {
   readonly machine: Machine;
   readonly calls: CallMonitor;
@@ -55,12 +62,13 @@ export class Operations {
     this.admin = new RemoteAdmin(
       context.node,
       () => ({
+        ...this.upgradeStatus,
         applied: this.appliedIndex,
         program: this.#programView(),
         // The node does not know of a snapshot that goes straight to a peer.
         ...(context.queue.isTakingSnapshot && { snapshotActivity: PREPARING }),
       }),
-      (from, after) => guards.resync.begin(from, after),
+      (request) => guards.resync.begin(request),
       (target, isForced) => this.expectStateAmong(target, isForced),
     );
   }
@@ -72,6 +80,11 @@ export class Operations {
   /** The index up to which the machine has applied the log. */
   get appliedIndex(): number {
     return this.context.queue.appliedIndex(this.context.node.status.applied);
+  }
+
+  get upgradeStatus(): UpgradeStatus {
+    const { credentials, tlsMode } = this.parts;
+    return upgradeStatusOf(this.context.interpreter.versions.clusterVersion, credentials !== undefined, tlsMode);
   }
 
   /** The handlers that METALRAFT_SKIP has turned off. */
@@ -144,12 +157,18 @@ export class Operations {
    * @param timeout in ms
    * @throws {RaftError}
    */
-  async resync(from: NodeId, timeout: number): Promise<ResyncOrder> {
+  async resync(from: NodeId, timeout: number, options: ResyncOptions = {}): Promise<ResyncOrder> {
+    const { isStrict = false, refusesMinority = false } = options;
     const { id, leader } = this.context.node.status;
     const member = leader || id;
     const after = (await this.admin.send(member, { kind: "view" }, timeout)).program.resync.number;
-    const order = (await this.admin.send(member, { kind: "resync", from, after }, timeout)).program.resync;
+    const order = (await this.admin.send(member, { kind: "resync", from, after, refusesMinority }, timeout)).program
+      .resync;
     if (order.from !== from) throw new BadChangeError(`a resync from member ${order.from} has come first`);
+    if (!isStrict) return order;
+    // Without the order, this member could let a tie-break stop the source.
+    await this.guards.monitor.round();
+    this.guards.verdicts.prove();
     return order;
   }
 
@@ -179,6 +198,7 @@ export class Operations {
     const { previous, version } = this.machine;
     const { activation, overwritten } = this.parts.record.facts;
     const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
+    const { groups, parts = [] } = context.node.health.corruption ?? {};
     const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
     return {
       version,
@@ -197,6 +217,7 @@ export class Operations {
       unreadyReason: this.checkReadiness(),
       platform: platformOf(context),
       seesDifference: this.seesDifference,
+      difference: groups && { groups, parts },
     };
   }
 

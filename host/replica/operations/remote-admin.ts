@@ -9,11 +9,14 @@ import type { MemberInfo } from "../../core/configuration.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Overwrite } from "../../member/directory/replica-record.js";
+import type { UpgradeStatus } from "../../member/upgrade-status.js";
 import { NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.js";
 import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-node.js";
+import type { Corruption } from "../../node/repair/verdict.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { MemberPlatform } from "../cluster/platforms.js";
+import type { ResyncRequest } from "../divergence/resync.js";
 import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { StandingName } from "../standing.js";
 
@@ -36,6 +39,8 @@ export interface ProgramView {
   readonly unreadyReason?: string | undefined;
   /** Whether the member knows of members that differ in an outcome or in their states. */
   readonly seesDifference: boolean;
+  /** While the states differ: the members that agree with each other, and the parts that differ. */
+  readonly difference?: Required<Pick<Corruption, "groups" | "parts">> | undefined;
   /** The member's standing: what it may do now. */
   readonly standing: StandingName;
   readonly skipped: readonly SkippedHandler[];
@@ -44,7 +49,7 @@ export interface ProgramView {
 }
 
 /** A member's report on itself, for the administration. */
-export interface MemberView extends NodeReport {
+export interface MemberView extends NodeReport, UpgradeStatus {
   readonly diskDamaged: boolean;
   readonly corrupt: boolean;
   /** The member's report on its program. */
@@ -54,7 +59,7 @@ export interface MemberView extends NodeReport {
 type Order =
   | { readonly kind: "view" }
   | { readonly kind: "transfer"; readonly to: NodeId; readonly term: number }
-  | { readonly kind: "resync"; readonly from: NodeId; readonly after: number }
+  | ({ readonly kind: "resync" } & ResyncRequest)
   | {
       readonly kind: "reconfigure";
       readonly target: readonly MemberInfo[];
@@ -78,8 +83,8 @@ class RemoteError extends RaftError {
 export class RemoteAdmin {
   constructor(
     private readonly node: RaftNode<void>,
-    private readonly replicaView: () => Pick<MemberView, "applied" | "program" | "snapshotActivity">,
-    private readonly resync: (from: NodeId, after: number) => Promise<void>,
+    private readonly replicaView: () => Pick<MemberView, "applied" | "program" | "snapshotActivity"> & UpgradeStatus,
+    private readonly resync: (request: ResyncRequest) => Promise<void>,
     private readonly expectState: (target: readonly MemberInfo[], isForced: boolean) => Promise<void>,
   ) {}
 
@@ -121,7 +126,7 @@ export class RemoteAdmin {
       if (order.kind === "reconfigure") {
         await this.expectState(order.target, order.options.force === true);
         await node.reconfigure(order.target, order.options);
-      } else if (order.kind === "resync") await this.resync(order.from, order.after);
+      } else if (order.kind === "resync") await this.resync(order);
       else if (order.kind === "transfer") {
         if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
         if (order.to !== node.status.id) await node.transfer(order.to);

@@ -30,6 +30,7 @@ interface Head {
   readonly time: number;
   readonly versions: SavedVersions;
   readonly skipRules?: readonly unknown[];
+  readonly isUnproven?: true;
 }
 
 /** Restores the backup on a member that has never run. After a crash in here, the next start does it all again. */
@@ -108,7 +109,9 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
   const fields = { ...withoutCode(saved, machine), identity };
   const head = new FieldWriter();
   head.value(encodeData(fields));
-  await record.update({ restoredIndex: index, intactIndex: index });
+  // Members that have always differed would do so again after the restore.
+  const isProven = saved.format >= ClusterVersion.PINNED && saved.isUnproven !== true;
+  await record.update({ restoredIndex: index, intactIndex: index, ...(isProven && { isProven }) });
   await record.keepIdentity(fields.identity);
   await snapshots.open();
   // Terms are fencing tokens, and the old cluster has gone on since the backup.

@@ -65,7 +65,10 @@ export class StartPhases {
 
   /** Whether the replay has yet to bring commands into the machine's own state. A durable store has them already. */
   get lacksCommands(): boolean {
-    return this.context.interpreter.heldIndex < this.#lastCommand && !this.hasReached("checking");
+    const { interpreter, record } = this.context;
+    // A member also acknowledges commands that it has never run, with the results in a state that it has copied.
+    const end = Math.max(this.#lastCommand, record.facts.copiedIndex ?? 0);
+    return interpreter.heldIndex < end && !this.hasReached("checking");
   }
 
   /** The end of the log that this run has found on the disk. It is 0 until the node has read its disk. */

@@ -256,6 +256,7 @@ async function assemble(
     ...parts,
     ...connection,
     ...settings,
+    tlsMode: options.tlsMode,
     id,
     events,
     bundles,

@@ -150,7 +150,9 @@ export interface InterpreterOptions extends VersionsOptions {
   onRaised?(index: number): void;
   /** Called with the cluster version whenever an entry or a snapshot sets it. */
   onClusterVersion?(version: number): void;
-  /** Called before a snapshot or a peer's state at this index replaces a durable store. */
+  /** Whether any difference binds the members. A snapshot notes it, for a cluster that is restored from it. */
+  isProven?(): boolean;
+  /** Called before a peer's state at this index replaces any store, and before a snapshot replaces a durable one. */
   beforeCopy?(index: number, version: number): Promise<void>;
   /** Called before a snapshot at this index replaces the state, while the old state is still whole. */
   beforeSnapshot?(index: number): Promise<void>;
@@ -185,6 +187,8 @@ interface SnapshotHead {
   readonly skipRules?: readonly SkipRule[];
   /** See `Versions.secret`. */
   readonly secret?: string;
+  /** Set if the members may differ harmlessly. See divergence/verdicts.ts. */
+  readonly isUnproven?: true;
 }
 
 /** A member's view of a request to skip a command: it is a rule, the member has finished the command, or neither. */
@@ -431,6 +435,7 @@ export class Interpreter {
       ...this.skips.save(this.index),
       ...(skipRules.length > 0 && { skipRules }),
       ...(secret !== undefined && { secret }),
+      ...(this.#options.isProven?.() === false && { isUnproven: true }),
     };
     const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
     const first = new FieldWriter();
@@ -452,7 +457,10 @@ export class Interpreter {
 
   /** Loads the present state of a peer, which may be ahead of this member's log. */
   async adopt(headBytes: Uint8Array, state: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#load(decodeData(headBytes) as SnapshotHead, state, true);
+    const head = decodeData(headBytes) as SnapshotHead;
+    const { beforeCopy, store } = this.#options;
+    if (store.durability === undefined) await beforeCopy?.(head.index, head.versions.version);
+    await this.#load(head, state, true);
     this.#adoptedIndex = this.index;
   }
 

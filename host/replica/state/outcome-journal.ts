@@ -61,6 +61,8 @@ export interface Difference {
   readonly index: number;
   /** The command's name. It is known only if the command ran in this process. */
   readonly name: string | undefined;
+  /** The checksum of the peer's outcome. */
+  readonly checksum: number;
   /** Whether one of the two members has skipped the command. */
   readonly isSkipped: boolean;
 }
@@ -197,7 +199,12 @@ export class OutcomeJournal {
       const own = this.#offsetOf(index);
       const checksums = [theirs.getInt32(at, true), this.#view.getInt32(own, true)];
       if (tagAt(theirs, at) === tagAt(this.#view, own) && checksums[0] !== checksums[1])
-        return { index, name: this.#names[index % SLOTS], isSkipped: checksums.includes(SKIPPED) };
+        return {
+          index,
+          name: this.#names[index % SLOTS],
+          checksum: theirs.getInt32(at, true),
+          isSkipped: checksums.includes(SKIPPED),
+        };
     }
     return undefined;
   }

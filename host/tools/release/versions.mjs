@@ -15,6 +15,7 @@ const after = (/** @type {string} */ text) => new RegExp(`(?<=${text})${VERSION}
 /** Files and directories, each with a pattern that matches the version there. */
 const PLACES = [
   { paths: ["package.json", "package-lock.json"], pattern: after(String.raw`"name": "metalraft",\s+"version": "`) },
+  { paths: ["host/base/release.ts"], pattern: after('RELEASE = "') },
   { paths: ["host/deploy/chart/Chart.yaml"], pattern: after("^(?:version|appVersion): ") },
   { paths: ["host/deploy/chart/values.yaml"], pattern: after("May have a digest: ") },
   // The image and the packed archive.

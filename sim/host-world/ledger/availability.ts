@@ -1,7 +1,9 @@
 /** The exceptions of the availability guarantee (docs/reference/guarantees.md), as the world of replicas meets them. */
 
+import { MemberRole } from "../../../host/core/abi.js";
 import { isResyncPending } from "../../../host/replica/context.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
+import { isStarved } from "./tasks/resyncs.js";
 
 /** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
 export function findException(world: LedgerContext, majority: readonly LedgerHost[]): string | undefined {
@@ -19,6 +21,8 @@ export function findException(world: LedgerContext, majority: readonly LedgerHos
     if (up === undefined) continue;
     const context = up.operations["context"];
     if (up.node.isCorrupt) return "a member is known to differ";
+    if (up.node.roles() === MemberRole.LEARNER) return "a member has been demoted, so the others are no majority";
+    if (isStarved(world, up)) return "the leader's state may be wrong, so it sends no snapshot";
     const { failedActivations = {}, resync } = context.record.facts;
     const isOpen = ([index, result]: [string, string]) =>
       result !== "cancelled" && Number(index) > context.interpreter.completedIndex;

@@ -48,12 +48,14 @@ export interface Member {
    *   backedUpFor         divergence/resync             the order whose backup has been tried         resyncs
    *   overwritten         divergence/resync             the last leader's snapshot over its state     resyncs
    *   differingPeers      divergence/edit-detector      the peers that differ, until a resync         resyncs
-   *   isProven            divergence/verdicts           all members have once had one state           resyncs
+   *   isProven            divergence/verdicts           any difference binds the members              resyncs
+   *   isOutvoted          divergence/verdicts           a majority has had another outcome            resyncs
+   *   verdict             node/repair/state-comparison  the winners of the verdict in force           resyncs
    *   initialFields       upgrades/state-checks       the fields that the last code has expected    activations
    *   wrongUpTo           resync; previous-guard        outcomes up to here do not count              resyncs
    *   hasWrongState       divergence/previous-guard     the state came from a wrong `previous`        copies
    *   program             divergence/previous-guard     since when this version of the program runs   replay
-   *   copiedIndex         cluster/store-position        the store was replaced up to here             copies
+   *   copiedIndex         cluster/store-position        the state was replaced up to here             copies
    *   copiedVersion       cluster/store-position        the version of that state                     copies
    *   joinedAt            copying/earlier-programs      a joined member may run the log from here     joins
    *   restoredIndex       operations/restore            the backup that the member began with         joins

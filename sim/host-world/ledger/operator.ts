@@ -13,6 +13,7 @@ import { deployBundles } from "./tasks/bundle-deployments.js";
 import { deployAny, tryWrongPrevious } from "./tasks/deployments.js";
 import { Disasters } from "./tasks/disasters.js";
 import { removeLastingCause } from "./tasks/lasting-causes.js";
+import { prolongVerdict } from "./tasks/lasting-verdicts.js";
 import { upgradeLibrary } from "./tasks/library-upgrades.js";
 import { CHANGES, Members } from "./tasks/members.js";
 import { migrate } from "./tasks/migrations.js";
@@ -142,7 +143,9 @@ export class LedgerOperator extends ReplicaOperator {
   }
 
   split(): void {
-    if (this.world.random.oneIn(2)) this.#run("a lasting cause", ["program", "state"], removeLastingCause);
+    const kind = this.world.random.below(3);
+    if (kind === 0) this.#run("a lasting cause", ["program", "state"], removeLastingCause);
+    else if (kind === 1) this.#run("a lasting verdict", ["state", "members"], prolongVerdict);
     else this.#run("a split", ["state"], split);
   }
 

@@ -1,9 +1,14 @@
-/** The rule "verdicts": after a comparison, no two of its members serve different states. */
+/**
+ * The rule "verdicts": after a comparison, no two of its members serve different states, and a member that has lost
+ * sends no snapshot.
+ */
 
+import { Header, MessageKind } from "../../../host/core/abi.js";
 import type { RaftNodeOptions } from "../../../host/node/raft-node.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { QueuedMachine } from "../../../host/replica/state/queued-machine.js";
 import type { World } from "../kernel/world.js";
+import { before } from "./before.js";
 import { stateOf, type View } from "./oracle.js";
 
 interface Host {
@@ -15,13 +20,17 @@ interface Host {
 /** By replica, the last comparison that it has taken part in, and the state that it really had there. */
 const judged = new WeakMap<RunningReplica, { readonly round: string; readonly state: string }>();
 
-/** Checks each verdict that a member's node receives. */
+/** Checks each verdict that a member's node receives, and each snapshot that it sends. */
 export function watchVerdicts(
   world: Pick<World, "probe" | "violate"> & { readonly members: readonly Host[] },
   host: Host,
   options: RaftNodeOptions<void>,
 ): RaftNodeOptions<void> {
-  const { comparedState, comparison } = options;
+  const { comparedState, comparison, transport } = options;
+  before(transport, "send", (to: number, message: Uint8Array) => {
+    if (message[Header.kind] === MessageKind.INSTALL_SNAPSHOT && host.up?.node.isCorrupt === true)
+      world.violate("verdicts", `member ${host.id} is known to differ, and sends its snapshot to member ${to}`);
+  });
   if (comparedState === undefined || comparison === undefined) return options;
   let view: View | undefined;
   const onResult = (differing: readonly number[], compared: readonly number[]) => {
@@ -30,7 +39,7 @@ export function watchVerdicts(
     if (up === undefined || view === undefined || !compared.includes(id)) return;
     const { isProven, resync } = up.operations.parts.record.facts;
     const { disputed = [], largestGroup } = up.node.health.corruption ?? {};
-    // Until the members have agreed once, as after a restore, they may all serve.
+    // The members of a cluster that began with an earlier release may all serve.
     if (up.node.isCorrupt || (disputed.length > 0 && isProven !== true)) return void judged.delete(up);
     const own = { round: `${view.index}/${compared}/${differing}/${resync?.number}`, state: stateOf(view) };
     judged.set(up, own);

@@ -8,8 +8,8 @@ export const RESYNC_SOURCE_MUTANTS: readonly HostMutant[] = [
   {
     name: "resync-accepts-an-overwritten-source",
     rule: "A resync refuses a source whose state a leader's snapshot has replaced.",
-    text: "yes !== true && !canAsk",
-    instead: "yes === false",
+    text: "yes !== true && !canAsk) throw new UsageError(`",
+    instead: "yes === false) throw new UsageError(`",
     ...IN_THE_COMMAND,
   },
   {

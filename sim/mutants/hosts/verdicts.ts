@@ -5,6 +5,8 @@ import type { HostMutant } from "../mutant.js";
 const JUDGE = "host/node/repair/verdict.ts";
 const COMPARISON = "host/node/repair/state-comparison.ts";
 const VERDICTS = "host/replica/divergence/verdicts.ts";
+const RESYNC = "host/replica/divergence/resync.ts";
+const GUARDS = "host/replica/guards.ts";
 const SUBMITTER = "host/replica/calls/submitter.ts";
 const REHEARSALS = "host/replica/upgrades/rehearsals.ts";
 const SCHEMA = "host/replica/upgrades/schema-guard.ts";
@@ -16,18 +18,29 @@ type Row = readonly [name: string, rule: string, file: string, text: string, ins
 const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "node/repair/verdict": [
     ["prefers-the-highest-id", "Among equal groups, the one with the lowest id serves.",
-      JUDGE, "Math.min(...one) - Math.min(...other)", "Math.min(...other) - Math.min(...one)"],
-    ["prefers-a-small-group", "The largest group serves.", JUDGE, "other.length - one.length || ", ""],
+      JUDGE, "other.length - one.length)", "other.length - one.length || -1)"],
+    ["prefers-a-small-group", "The largest group serves.", JUDGE, " || other.length - one.length", ""],
     ["lets-a-minority-clear-itself", "Only a majority of all members overturns a verdict.",
       JUDGE, 'rule === "majority" ? compared : members', "compared"],
   ],
   "replica/divergence/verdicts": [
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
     ["ends-with-its-leader", "Outliers stay so while the member that serves is away.",
-      COMPARISON, "knownOutliers.push(member)", "void member"],
+      COMPARISON, "sortedIds(outliers, noted)", "sortedIds(outliers, noted.slice(0, 0))"],
     ["is-sent-once", "The leader repeats a verdict.", COMPARISON, "(this.#announcement, this.result.outliers)", "(this.#announcement, [])"],
     ["passes-the-lead-around", "A wrong leader hands over only to a better member.",
-      COMPARISON, " && policy?.rule === undefined", " && policy !== null"],
+      COMPARISON, " || policy?.isCorrupt !== undefined", " || policy === null"],
+    ["sends-a-corrupt-snapshot", "A corrupt member sends no snapshot.",
+      "host/node/snapshot/snapshots.ts", " || this.#options.withholdsState()", ""],
+    ["confirms-a-tie-break", "The winner of a tie-break sends no snapshot.", GUARDS, "node.tieBreak !== undefined", "node.tieBreak === null"],
+    ["forgets-its-winners", "A member that has missed a tie-break does not displace its winner.",
+      JUDGE, "return { outliers, winners, ...(isTie && { largestGroup: winners }) };", "return { outliers: sortedIds(losers, before.outliers.filter(isAbsent)) };"],
+    ["forgets-a-tie-break", "The winners outlast a restart.", COMPARISON, "policy?.decisions?.load()", "undefined"],
+    ["hides-a-tie-break", "Members tell each other of a tie-break.", GUARDS, "tieBreak: node.tieBreak,", ""],
+    ["lets-a-learner-win", "A tie-break prefers a group that can lead.", JUDGE, "canLead(other) - canLead(one)", "canLead(one) - canLead(one)"],
+    ["ignores-outcomes", "Without a digest, a majority's outcome stops a member.", VERDICTS, "{ isOutvoted: true }", "{}"],
+    ["binds-after-one-agreement", "An agreement alone makes no difference binding.", VERDICTS, "machine.strict !== undefined", "machine !== null"],
+    ["takes-the-minority", "A resync refuses a minority's state.", RESYNC, "refusesMinority === true", "refusesMinority === null"],
     ["waits-for-the-next-round", "Different outcomes start a comparison.", VERDICTS, "this.#due.rounds > 0", "this.#due.rounds > 9"],
     ["spares-commands", "A wrong member takes no command.", SUBMITTER, "if (node.isCorrupt) throw", "if (node.term < 0) throw"],
     ["spares-commands-in-flight", "A wrong member gives up its pending commands.",
@@ -39,7 +52,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
       VERDICTS, '? "report" : "majority"', '? "majority" : "majority"'],
     ["report-bars-migrations", "A difference that is only reported bars no version.",
       VERDICTS, 'this.rule !== "report" || ', "true || "],
-    ["never-binds-after-an-upgrade", "An agreement of all members ends the reporting.",
+    ["never-binds-after-an-upgrade", "An agreement of all strict members makes differences binding.",
       VERDICTS, "differing.length === 0", "differing.length < 0"],
     ["is-not-passed-on", "Members tell each other that they have agreed.", VERDICTS, "if (isProven === true)", "if (isProven === null)"],
     ["needs-strict", "Databases are compared without any option.",
@@ -48,7 +61,15 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   ],
   "replica/divergence/resync": [
     ["outlasts-a-copy", "A member that has copied the chosen state may pass it on.",
-      "host/replica/divergence/resync.ts", "this.#comparedUnder !== this.order", "this.#comparedUnder === null"],
+      RESYNC, "(this.#isChosen || this.trusted?.length === 1)", "(this.#isChosen && isResyncSource(this.context))"],
+  ],
+  "node/repair/state-comparison": [
+    ["repairs-with-a-corrupt-snapshot", "A corrupt member gives no snapshot to a peer's repair.",
+      "host/node/repair/coordinator.ts", "storage.repair?.isOutlier === true", "storage.repair === null"],
+  ],
+  "replica/copying/transfers": [
+    ["forgets-a-copy", "A local query waits for the commands of a copy that a crash has lost.",
+      "host/replica/start/phases.ts", "record.facts.copiedIndex ?? 0", "record.facts.id * 0"],
   ],
   "replica/upgrades/compared-rehearsals": [
     ["ignores-rehearsals", "Rehearsed migrations are compared.", REHEARSALS, "hash !== one.hash", "hash !== hash"],

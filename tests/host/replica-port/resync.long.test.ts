@@ -3,8 +3,10 @@
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { RELEASE } from "../../../host/base/release.js";
 import { defineMachine, type ReplicaOptions, startReplica } from "../../../host/index.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
+import { NEWEST_CLUSTER_VERSION } from "../../../host/replica/state/cluster-version.js";
 import { serveReplica } from "../../../host/server/index.js";
 import { ignorePauses, until } from "../../support/clocks.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
@@ -65,7 +67,11 @@ it("resync needs an administrator, mends the running members, and names the one 
 
   expect([await post('{"from":2}', "another"), await post('{"from":"two"}', TOKEN)]).toEqual([401, 400]);
   expect((await resync("--from", "9")).stderr).toContain("the cluster has no member 9");
-  expect(JSON.parse((await resync("--from", "2", "--json")).stdout)).toEqual({ from: 2, copied: [1, 3], down: [] });
+  expect(JSON.parse((await resync("--from", "2", "--yes", "--json")).stdout)).toEqual({
+    from: 2,
+    copied: [1, 3],
+    down: [],
+  });
   expect(replicas.map(({ isReady }) => isReady)).toEqual([true, true, true]);
   expect(await Promise.all(replicas.map(({ queries }) => queries.owner()))).toEqual([2, 2, 2]);
 
@@ -75,7 +81,7 @@ it("resync needs an administrator, mends the running members, and names the one 
   expect(await replicas[1].queries.owner()).toBe(1);
 });
 
-it("resync warns of a source that is the one that differs, asks only on a terminal, and can be undone", async () => {
+it("status names a difference, and a resync from the member that differs needs consent, and can be undone", async () => {
   const directory = temporaryDirectory();
   const claimOf = (id: number) => (id === 3 ? 13 : 7);
   const replicas = await startThree(claimOf, (id) => ({ data: join(directory, `data-${id}`) }));
@@ -94,8 +100,18 @@ it("resync warns of a source that is the one that differs, asks only on a termin
   await expect.poll(compare).toBe(true);
 
   expect(await onTerminal(() => complaintOf(resync(3)))).toMatch(/the one that differs.*\[y\/N\].*nothing was done/s);
+  expect(await complaintOf(resync(3))).toContain("add --yes");
+  const unasked = await fetch(`${served.url}/v1/resync`, { method: "POST", body: '{"from": 3}' });
+  expect([unasked.ok, await unasked.text()]).toEqual([false, expect.stringContaining("differs from the others")]);
   expect(await second.queries.owner()).toBe(7);
-  expect((await writtenBy(resync(3), 0)).stderr).toContain("warning: member 3 is the one that differs");
+  const shown = await responseOf(["status", "--node", `127.0.0.1:${served.port}`]);
+  expect(shown).toContain('nodes 1, 2 agree; node 3 agrees with no other; the difference is in field "owner"');
+  expect(shown).toContain(
+    `on nodes 1, 2, 3: release ${RELEASE}, cluster version ${NEWEST_CLUSTER_VERSION}, TLS mode off`,
+  );
+  expect(await metrics()).toContain(`metalraft_member_info{release="${RELEASE}",tls_mode="off"} 1`);
+  expect(await metrics()).toContain(`metalraft_cluster_version ${NEWEST_CLUSTER_VERSION}`);
+  expect((await writtenBy([...resync(3), "--yes"], 0)).stderr).toContain("warning: member 3 is the one that differs");
   expect(await second.queries.owner()).toBe(13);
   expect(await alarms()).toEqual(["0", "0"]);
   expect(await onTerminal(() => responseOf(resync(1)))).toBe("all members already have the state of member 1\n");

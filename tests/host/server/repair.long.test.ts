@@ -137,3 +137,15 @@ longTest("a wrong value under a right checksum raises CORRUPT, and is never serv
   const range = JSON.stringify({ key: btoa("2"), serializable: true });
   expect((await odd.handle({ method: "POST", url: "/v3/kv/range", body: range })).status).toBe(503);
 });
+
+longTest("if no majority of the servers agrees, only one of them serves", async () => {
+  const nodes = await stoppedCluster();
+  for (const id of [2, 3]) falsify(`${nodes.directory}/${id}/wal-0000000001.log`, "value-2", `wrong-${id}`);
+  const servers = await Promise.all(IDS.map((id) => nodes.start(id)));
+  const serving = () => servers.filter(({ node }) => !node.isCorrupt);
+  const winner = await eventually("the verdict", () => (serving().length === 1 ? serving()[0] : undefined));
+  await eventually("the winner's lead", () => winner.node.isLeader || undefined);
+  const responses = await Promise.all(servers.map((server) => get(server, "/v1/kv/2?consistency=local")));
+  expect(responses.filter((response) => response.startsWith("200"))).toHaveLength(1);
+  expect(await get(winner, "/v1/status")).toMatch(/"release":"[\d.]+","clusterVersion":\d+,"tlsMode":"off"/);
+});

@@ -3,6 +3,7 @@
 import { type MemberBody, STATUS_PATH } from "../../../client/admin-body.js";
 import { jsonResponse } from "../../../http/response.js";
 import { checkReadiness } from "../../../member/readiness.js";
+import type { UpgradeStatus } from "../../../member/upgrade-status.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import { membersBody } from "../../../port/cluster/admin-members.js";
 import { type AdministeredNode, isWitness } from "../../../port/cluster/served-node.js";
@@ -19,6 +20,7 @@ export interface NodeSources {
   status(): NodeStatus;
   transport(): TransportStats;
   storage(): WalStats;
+  readonly upgrade?: (() => UpgradeStatus) | undefined;
 }
 
 interface NodeRoutesOptions extends NodeSources {
@@ -32,7 +34,7 @@ interface NodeRoutesOptions extends NodeSources {
 }
 
 /** The response to `GET /v1/status`. */
-export interface StatusBody extends NodeStatus {
+export interface StatusBody extends NodeStatus, Partial<UpgradeStatus> {
   /** The cluster's id, as 0x and 16 hexadecimal digits. */
   readonly cluster: string;
   /** The cluster's random identity, as 0x and 16 hexadecimal digits. Undefined until this node has learned it. */
@@ -74,9 +76,11 @@ export function statusBody({
   status,
   storage,
   transport,
+  upgrade,
 }: NodeRoutesOptions): StatusBody {
   return {
     ...status(),
+    ...upgrade?.(),
     cluster: formatCluster(cluster),
     identity: identity() === NO_IDENTITY ? undefined : formatCluster(identity()),
     members: membersBody(node).members,

@@ -1,5 +1,6 @@
 /** The operator mends members that differ. If they can see the difference, only their notice prompts a resync. */
 
+import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
 import type { Limit, View } from "../oracle.js";
 import { mayLoseWrites } from "../settings.js";
@@ -35,7 +36,9 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   const toldBefore = plan.source?.told.length;
   for (let round = 0; ; round++) {
     const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
-    if (areEqual && (round > 0 || plan.mayBeOver)) break;
+    // Without a digest, no comparison can clear a member that a majority has outvoted.
+    const isOutvoted = isBlind && world.members.some(({ up }) => up?.node.isCorrupt);
+    if (areEqual && !isOutvoted && (round > 0 || plan.mayBeOver)) break;
     if (round > 0) world.probe("resyncs repeated");
     const { joined } = task;
     keeps &&= round === 0 && !oracle.told.has(LEADERS_SNAPSHOT);
@@ -108,6 +111,27 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
   return isDone ? orders[0]?.from : undefined;
 }
 
+/** Whether a replica needs a snapshot that its leader withholds, until a resync chooses that leader's state. */
+export function isStarved({ members }: Pick<Task["world"], "members">, { leader, node }: RunningReplica): boolean {
+  const up = members.find(({ id }) => id === leader)?.up;
+  if (up === undefined || node.status.lastIndex >= up.node.status.snapshotIndex) return false;
+  return up.node.isCorrupt || up.operations["guards"].withholdsState;
+}
+
+/** The leader, if it has withheld its snapshot from a member for a while. Only a resync from it is then sure to end. */
+function watchStarvation({ world }: Task): () => LedgerHost | undefined {
+  let since = world.milliseconds;
+  return () => {
+    const starved = world.hosts.find(
+      ({ state, up }) => state !== "retired" && up !== undefined && isStarved(world, up),
+    );
+    if (starved === undefined) since = world.milliseconds;
+    return world.milliseconds - since > REQUEST_MS
+      ? world.members.find(({ id }) => id === starved?.up?.leader)
+      : undefined;
+  };
+}
+
 /** A source whose migration or replay has failed waits for the state of the members that wait for it. */
 function isStuck(source: LedgerHost): boolean {
   return /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
@@ -143,13 +167,14 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   // If the order is lost with a write or a member, `metalraft resync` says that no member has heard of it.
   const isUnheard = ({ up }: LedgerHost) => up && (up.operations.parts.record.facts.resync?.number ?? 0) < number;
   const isDone = () => completedSource(world.members) !== undefined && !world.members.some(isUnheard);
+  const findWithholder = watchStarvation(task);
   await task.until("the end of a resync", async () => {
     await tend(task);
     const isLost = (mayLoseWrites(world.settings) || !wasStable()) && world.members.every(isUnheard);
-    return isDone() || isUseless() || isLost;
+    return isDone() || isUseless() || isLost || (findWithholder() ?? source) !== source;
   });
   if (isDone()) return source;
-  const next = await resync(task, undefined, unfit);
+  const next = await resync(task, findWithholder(), unfit);
   return next === source ? source : undefined;
 }
 

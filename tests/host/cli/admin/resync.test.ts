@@ -33,9 +33,10 @@ async function play(...steps: Step[]) {
   return { orders, resync: ["resync", "--from", "2", "--node", `127.0.0.1:${(server.address() as AddressInfo).port}`] };
 }
 
-test.each([429, 503, "hang up"] as const)("a request that fails with %s does not skip the warning", async (failure) => {
-  const { resync } = await play(failure, { corrupt: true });
-  expect((await writtenBy(resync, 0)).stderr).toContain("warning: member 2 is the one that differs");
+test.each([429, 503, "hang up"] as const)("a request that fails with %s does not skip the check", async (failure) => {
+  const { orders, resync } = await play(failure, { corrupt: true });
+  expect([await complaintOf(resync), orders]).toEqual([expect.stringMatching(/nothing was done.*add --yes/), []]);
+  expect((await writtenBy([...resync, "--yes"], 0)).stderr).toContain("warning: member 2 is the one that differs");
 });
 
 test("a source that gives no status is refused, even if it returns at once", async () => {

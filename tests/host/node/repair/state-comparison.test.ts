@@ -5,7 +5,7 @@ import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js
 import { CorruptError } from "../../../../host/index.js";
 import { RoundOrder } from "../../../../host/node/repair/round-order.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
-import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
+import { DiskCluster, type DiskClusterOptions, SNAPSHOT } from "./disk-cluster.js";
 
 const COMPARED: DiskClusterOptions = { more: (machine) => ({ comparedState: () => machine.snapshot() }) };
 
@@ -132,4 +132,39 @@ test("members compare their states under a leader that does not, as a board does
   cluster.member(odd).machine.applied[2] = right;
   await cluster.sleep(70_000);
   expect([cluster.leaderNow, ...others.map(outliersOf)]).toEqual([mute, "", "", ""]);
+});
+
+test("the odd one out gives no snapshot to a peer that repairs its disk, even while it repairs its own", async () => {
+  const cluster = await DiskCluster.with(5, COMPARED);
+  cluster.member(3).machine.applied[2] = "wrong";
+  await cluster.until(() => cluster.member(3).node.isCorrupt);
+  await cluster.settle(Promise.all(cluster.ids.map((id) => cluster.member(id).node.renewSnapshot())));
+  await cluster.write(10);
+  await cluster.sleep(500);
+  await cluster.stop(1, 2, 3);
+  cluster.flip(2, { file: cluster.files(2, SNAPSHOT)[0] as string, at: 150 });
+  cluster.flip(3, cluster.find(3, 7));
+  await cluster.start(3, 2);
+  await cluster.sleep(10_000);
+  expect(cluster.member(2).machine.applied).not.toContain("wrong");
+  await cluster.start(1);
+  await cluster.until(() => cluster.member(2).machine.applied.length === 15);
+  expect(cluster.member(2).machine.applied).toEqual(cluster.written);
+});
+
+test("beside a witness, one of two members that differ serves and leads, and the witness is not judged", async () => {
+  const comparison = { followsSnapshots: () => false, explain: () => "", rule: () => "largest group" as const };
+  const more: DiskClusterOptions["more"] = (machine) => ({ ...COMPARED.more?.(machine), comparison });
+  const cluster = await DiskCluster.with(5, { witness: 3, more });
+  if (cluster.leaderNow !== 2) await cluster.settle(cluster.member(1).node.transfer(2));
+  cluster.member(2).machine.applied[2] = "other";
+  await cluster.until(() => cluster.member(2).node.isCorrupt && cluster.leaderNow === 1);
+  expect(cluster.member(3).node.health.corruption).toMatchObject({ outliers: [2], winners: [1] });
+  await cluster.stop(1);
+  await cluster.sleep(70_000);
+  expect(cluster.ids.slice(1).map((id) => cluster.member(id).node.isCorrupt)).toEqual([true, false]);
+  await cluster.start(1);
+  await cluster.until(() => cluster.leaderNow === 1);
+  await cluster.write(1);
+  await cluster.settle(cluster.member(1).node.read("index"));
 });

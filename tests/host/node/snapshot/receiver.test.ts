@@ -75,6 +75,7 @@ function made() {
     applier: { isAt: () => true, replaced: () => undefined, resume: () => undefined, suspend: () => undefined },
     onCovered: () => undefined,
     onDamage: () => false,
+    withholdsState: () => false,
     promises: new PromiseMonitor(() => undefined),
     slicer: TIME_SLICER,
   });

@@ -1,6 +1,7 @@
 /** Copies of a state in which a step is slow or fails. */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { defineMachine } from "../../../../host/index.js";
 import { decodeData, encodeData } from "../../../../host/machine/codec.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
@@ -163,4 +164,40 @@ describe("after a copy, the leader's timer", () => {
     await cluster.sleep(5000);
     expect([leader.isLeader, await cluster.linesOf(id)]).toEqual([true, ["set", "tick"]]);
   });
+});
+
+it("a local query sees a command that was acknowledged from a copy, although a crash has lost that copy", async () => {
+  const cluster = new Copies(3);
+  const first = {
+    name: "list",
+    initial: (): string[] => [],
+    commands: { add: (lines: string[], line: string) => lines.push(line) },
+    queries: { lines: (lines: string[]) => lines },
+  };
+  const previous = defineMachine(first);
+  let migrations = 0;
+  const second = (id: number) => {
+    // On member 3, it passes its rehearsal, and fails at its activation.
+    const migrate = (lines: string[]) => (id === 3 && ++migrations > 1 ? needState() : lines);
+    return defineMachine({ ...first, version: 2, previous, migrate });
+  };
+  await cluster.startAll(previous);
+  await cluster.command(3, "add", "run");
+  cluster.drops = (from, _, bytes) => from === 3 && isPacket(bytes) && Buffer.from(bytes).includes("transfer");
+  for (const id of [1, 2, 3]) await cluster.roll(second(id), id);
+  await cluster.until(() => cluster.told.includes("member 3 takes the state"));
+  const { snapshots } = cluster.operationsOf(3).parts;
+  const failing = vi.spyOn(snapshots, "begin").mockImplementation(needState);
+  const added = cluster.member(3).commands["add"]?.("copied");
+  await cluster.sleep(500);
+  cluster.drops = () => false;
+  expect(await cluster.settle(Promise.resolve(added))).toBe(2);
+
+  await cluster.crash(3, 1, 2);
+  failing.mockRestore();
+  const { queries } = await cluster.start(second(3), 3);
+  const lines = queries.lines(undefined, { consistency: "local" });
+  await cluster.sleep(1000);
+  for (const id of [1, 2]) await cluster.start(second(id), id);
+  expect(await cluster.settle(lines)).toEqual(["run", "copied"]);
 });

@@ -1,6 +1,7 @@
 /** What members serve once they are known to differ. */
 
 import { describe, expect, it } from "vitest";
+import { MemberRole } from "../../../../host/core/abi.js";
 import {
   CorruptError,
   defineDurableMachine,
@@ -8,10 +9,13 @@ import {
   type Machine,
   sqliteStore,
 } from "../../../../host/index.js";
-import type { ReplicaParts } from "../../../../host/replica/parts.js";
+import type { ResyncOptions } from "../../../../host/replica/operations/operations.js";
+import type { BackupContents, ReplicaParts } from "../../../../host/replica/parts.js";
 import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { shop } from "../faulty-code/shop.js";
+import { type Ledger, ledgers } from "../machines.js";
 import { Deployment } from "../upgrades/deployment.js";
 
 /** A machine in memory whose command `tell` stores and returns a setting of its host. `note` only stores it. */
@@ -19,6 +23,7 @@ function notes(setting: string): Machine {
   const note = (lines: string[]) => void lines.push(setting);
   const commands = {
     add: (lines: string[]) => lines.push("added"),
+    idle() {},
     note,
     tell: (lines: string[]) => note(lines) ?? setting,
   };
@@ -81,6 +86,20 @@ class Cluster extends Deployment {
   async compare(): Promise<void> {
     await this.settle(this.leading.node.compareStates());
     await this.sleep(50);
+  }
+
+  /** Runs commands, and has the running members drop their logs, so that any other needs a snapshot. */
+  async compact(through: number): Promise<void> {
+    for (let count = 0; count < 3; count++) await this.command(through, "idle");
+    await this.sleep(500);
+    await this.settle(Promise.all([...this.running.values()].map(({ node }) => node.renewSnapshot())));
+    // The core keeps the latest entries in memory.
+    await this.run([...this.running.keys()]);
+  }
+
+  async resync(from: number, options?: ResyncOptions): Promise<void> {
+    await this.settle(this.operationsOf(from).resync(from, 5000, options));
+    await this.sleep(3000);
   }
 
   get leading() {
@@ -155,7 +174,7 @@ describe("a verdict without a majority", () => {
   it("outlasts restarts and leaders, overwrites nothing, and ends with a resync", async () => {
     const cluster = await new Cluster(notes, "abc").run();
     await cluster.diverge("tell");
-    expect(cluster.told).toContain("no majority agrees, so of these only node 1 may serve");
+    expect(cluster.told).toContain("no majority agrees, so only node 1 may serve");
     await cluster.stop(1, 2, 3);
     await cluster.run([3, 2]);
     await cluster.sleep(3000);
@@ -181,6 +200,210 @@ describe("a verdict without a majority", () => {
     await cluster.sleep(5000);
     expect(await cluster.answers()).toBe("- b b");
   });
+
+  it.each([
+    ["beside its winner", [], [], "- b -"],
+    ["after all have restarted", [2, 3], [3, 2], "- b -"],
+    ["while its winner is down", [2], [], "- -"],
+    ["after a restart, while its winner is down", [2, 3], [3], "- -"],
+  ])("binds a member with a lower id that returns %s", async (_, stopped, restarted, answers) => {
+    const cluster = await new Cluster(notes, "abc").run();
+    await cluster.stop(1);
+    await cluster.sleep(1000);
+    await cluster.command(2, "tell").catch(() => undefined);
+    await cluster.until(() => cluster.member(3).node.isCorrupt);
+    await cluster.sleep(100);
+    await cluster.stop(...stopped);
+    await cluster.run(restarted);
+    const served: unknown[] = [];
+    cluster.onCreated = (replica) => {
+      const ask = async () => served.push(await replica.queries["lines"]?.());
+      ask().catch(() => undefined);
+    };
+    await cluster.run([1]);
+    await cluster.sleep(40_000);
+    expect([served, await cluster.answers()]).toEqual([[], answers]);
+  });
+
+  it("goes to a voter, although a learner has a lower id", async () => {
+    const cluster = await new Cluster(notes, "abc").run();
+    const { node } = cluster.leading;
+    const roles = (id: number) => (id === 1 ? MemberRole.LEARNER : MemberRole.VOTER);
+    await cluster.settle(node.reconfigure(node.members().map((member) => ({ ...member, roles: roles(member.id) }))));
+    await cluster.sleep(2000);
+    await cluster.diverge("tell");
+    await cluster.sleep(2000);
+    expect([await cluster.answers(), await cluster.command(2, "add")]).toEqual(["- b -", 2]);
+  });
+
+  it("is not confirmed by a copy of its winner's snapshot, until a resync chooses that", async () => {
+    const cluster = await new Cluster(notes, "abb").run();
+    await cluster.stop(3);
+    await cluster.diverge("tell");
+    await cluster.sleep(5000);
+    await cluster.compact(1);
+    await cluster.run([3]);
+    await cluster.sleep(5000);
+    expect(cluster.member(3).node.status.applied).toBeLessThan(cluster.member(1).node.status.snapshotIndex);
+    await cluster.resync(1);
+    expect(await cluster.answers()).toBe("a a a");
+  });
+});
+
+describe("a member that a majority has found wrong", () => {
+  /** Leaves member 3, which is wrong, alone with member 2, which needs a snapshot. */
+  async function strand(): Promise<Cluster> {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("tell");
+    await cluster.stop(2);
+    await cluster.sleep(2000);
+    await cluster.compact(1);
+    await cluster.stop(1);
+    await cluster.run([2]);
+    await cluster.sleep(40_000);
+    expect(cluster.member(3).isLeader).toBe(true);
+    return cluster;
+  }
+
+  it("sends no snapshot, and the right member serves when it returns", async () => {
+    const cluster = await strand();
+    expect(cluster.member(2).isReady).toBe(false);
+    await cluster.run([1]);
+    await cluster.sleep(5000);
+    expect(await cluster.answers()).toBe("a a -");
+  });
+
+  it("sends its snapshot once a resync has chosen it, and serves", async () => {
+    const cluster = await strand();
+    await cluster.resync(3);
+    expect(await cluster.answers()).toBe("b b");
+  });
+
+  it("does not keep a right member from sending its snapshot", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("tell");
+    await cluster.stop(2);
+    await cluster.sleep(2000);
+    await cluster.compact(1);
+    await cluster.compare();
+    await cluster.run([2]);
+    expect(await cluster.answers()).toBe("a a -");
+  });
+
+  it.each(["tell", "note"])("is refused as the source of a resync after %s, unless that is forced", async (command) => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.sleep(3000);
+    await cluster.diverge(command);
+    expect(cluster.member(3).node.isCorrupt).toBe(command === "tell");
+    await expect(cluster.resync(3, { refusesMinority: true })).rejects.toThrow("add --yes");
+    await cluster.resync(2, { refusesMinority: true });
+    expect(await cluster.answers()).toBe("a a a");
+  });
+
+  it("is corrupt exactly while its standing says so, also as the source of a resync", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("tell");
+    void cluster.operationsOf(1).resync(3, 5000);
+    const seen = new Set<string>();
+    await cluster.until(() => {
+      seen.add(`${cluster.operationsOf(3).standing.name} ${cluster.member(3).node.isCorrupt}`);
+      return cluster.ids.every((id) => cluster.member(id).isReady);
+    });
+    expect([...seen]).toEqual(["wrong true", "sound false"]);
+  });
+});
+
+describe("on a store without a digest", () => {
+  function lists(): (setting: string) => Machine {
+    const tell = (setting: string) => (store: { added: string[] }) => store.added.push(setting) && setting;
+    const lines = ({ file }: { file: Ledger }) => file.lines.join();
+    const files = ledgers();
+    return (setting) => shop(files, undefined, { commands: { tell: tell(setting) }, queries: { lines } }) as Machine;
+  }
+
+  it("a member whose outcome a majority has not had stops serving, until a resync", async () => {
+    const cluster = await new Cluster(lists(), "aab").run();
+    await cluster.diverge("tell");
+    await cluster.run();
+    expect(await cluster.answers()).toBe("a a -");
+    expect(cluster.told).toContain("members 1, 2 agree on an outcome that member 3 has not had");
+    await cluster.resync(1);
+    expect(await cluster.answers()).toBe("a a a");
+  });
+
+  it("the outvoted member can be the source of a resync", async () => {
+    const cluster = await new Cluster(lists(), "aab").run();
+    await cluster.diverge("tell");
+    await cluster.resync(3);
+    expect(await cluster.answers()).toBe("b b b");
+  });
+
+  it("peers that differ from each other are no majority", async () => {
+    const cluster = await new Cluster(lists(), "abc").run();
+    await cluster.diverge("tell");
+    await cluster.sleep(2000);
+    expect(await cluster.answers()).toBe("a b c");
+  });
+});
+
+it("the notice names the members that agree, the fields that differ, and the causes in order", async () => {
+  const counter = (setting: string) =>
+    defineMachine({
+      name: "counter",
+      initial: () => ({ count: 0, last: "", lines: [] as string[], users: new Map<string, number>() }),
+      commands: { note: (state: object) => void Object.assign(state, { count: 1, last: setting, lines: [setting] }) },
+    }) as Machine;
+  const cluster = await new Cluster(counter, "aba").run();
+  await cluster.diverge("note");
+  await cluster.compare();
+  const details = 'nodes 1, 3 agree; node 2 agrees with no other; the difference is in field "last", field "lines")';
+  expect(cluster.notices.filter((notice) => notice.includes(details))).toHaveLength(3);
+  expect(cluster.told).toMatch(/\(1\) a command reads the clock or randomness.*\(3\) a state is damaged.*not a cause/);
+});
+
+describe("a cluster of an earlier release", () => {
+  async function upgraded(): Promise<Cluster> {
+    const cluster = new Cluster(notes, "abc");
+    await cluster.run(cluster.ids, cluster.earlierRelease);
+    await cluster.run();
+    await cluster.compare();
+    return cluster;
+  }
+
+  it.each([
+    ["an agreement", undefined, "a b c"],
+    ["a resync", {}, "a b c"],
+    ["a strict resync", { isStrict: true }, "a - -"],
+  ])("answers after %s: %j, %s", async (_, options, answers) => {
+    const cluster = await upgraded();
+    if (options !== undefined) await cluster.resync(1, options);
+    await cluster.diverge("note");
+    await cluster.compare();
+    expect(await cluster.answers()).toBe(answers);
+  });
+});
+
+it.each([
+  ["this", "a - -"],
+  ["an earlier", "a b c"],
+])("a cluster that is restored from one founded with %s release answers %s", async (release, answers) => {
+  const cluster = new Cluster(notes, "abc");
+  await cluster.run(cluster.ids, release === "this" ? {} : cluster.earlierRelease);
+  await cluster.run();
+  const backup = await cluster.settle(
+    cluster.operationsOf(1).backup(async (info, stream) => {
+      const pieces: Uint8Array[] = [];
+      for await (const piece of stream) pieces.push(piece);
+      return { info, name: "backup", close() {}, pieces: () => [Buffer.concat(pieces)].values() };
+    }),
+  );
+  await cluster.stop(1, 2, 3);
+  cluster.keepOutliers();
+  cluster.outcomes.clear();
+  await cluster.run(cluster.ids, { restore: () => backup as unknown as BackupContents });
+  await cluster.diverge("note");
+  await cluster.compare();
+  expect(await cluster.answers()).toBe(answers);
 });
 
 it("members of an earlier release that have no majority keep serving after their upgrade", async () => {
@@ -192,7 +415,7 @@ it("members of an earlier release that have no majority keep serving after their
   expect([await cluster.answers(), cluster.told]).toEqual(["a b c", expect.stringContaining("no majority tells")]);
 });
 
-it("a member learns from its peers that they have all agreed once", async () => {
+it("a member learns from its peers that differences bind them", async () => {
   const cluster = await new Cluster(notes, "aaa").run();
   await cluster.stop(2, 3);
   await cluster.editRecord(3, { isProven: undefined as never });
@@ -208,6 +431,21 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     await cluster.diverge("note");
     await cluster.compare();
     expect(await cluster.answers()).toBe("a a -");
+    expect(cluster.told).toContain('the difference is in table "notes")');
+  });
+
+  it.each([
+    [false, "a b c"],
+    [true, "a - -"],
+  ])("of an earlier release that agree while they are empty, with strict %s, answer %s", async (strict, answers) => {
+    const initial = (db: Database) => void db.exec("CREATE TABLE notes (line)");
+    const cluster = new Cluster((setting) => table(setting, { initial, strict }), "abc");
+    await cluster.run(cluster.ids, cluster.earlierRelease);
+    await cluster.run();
+    await cluster.compare();
+    await cluster.diverge("note");
+    await cluster.compare();
+    expect(await cluster.answers()).toBe(answers);
   });
 
   it.for([true, false])("of strict members include those tables beside an earlier release: %s", async (isEarlier) => {
@@ -217,7 +455,7 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     expect(cluster.told.includes("differ")).toBe(isEarlier);
   });
 
-  it("of an earlier release are only reported, and can be migrated, until they have agreed once", async () => {
+  it("of an earlier release are only reported, and can be migrated, until a strict resync", async () => {
     const cluster = new Cluster(table, "aab");
     await cluster.run(cluster.ids, cluster.earlierRelease);
     await cluster.diverge("note");
@@ -225,10 +463,10 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     await cluster.run(cluster.ids, {}, (setting) => table(setting, { version: 2, previous: table(setting), migrate }));
     await cluster.until(() => cluster.versions.every((version) => version === 2));
     expect(await cluster.answers()).toBe("a a b");
-    expect(cluster.told).toContain("the largest group that agrees is nodes 1, 2. All keep serving");
+    expect(cluster.told).toContain("nodes 1, 2 agree; node 3 agrees with no other");
     expect(cluster.operationsOf(3).seesDifference).toBe(true);
 
-    await cluster.settle(cluster.operationsOf(1).resync(1, 5000));
+    await cluster.settle(cluster.operationsOf(1).resync(1, 5000, { isStrict: true }));
     await cluster.until(() => cluster.told.includes("agree again"));
     await cluster.until(() => cluster.ids.every((id) => cluster.member(id).isReady));
     await cluster.diverge("tell");
