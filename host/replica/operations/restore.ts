@@ -24,6 +24,15 @@ import { ClusterVersion } from "../state/cluster-version.js";
 import type { SavedVersions } from "../state/versions.js";
 import { checkReplicaBackup } from "./backup-check.js";
 
+/**
+ * A restored cluster's first term follows from the time of day, so it is also above the terms of an earlier restore of
+ * the same backup. At this rate, the clock makes up for the leap of a recovery within a second.
+ */
+const TERMS_PER_MS = TERM_LEAP / 1000;
+const EPOCH = Date.UTC(2025, 0, 1);
+/** Leaves half of the safe integers for later terms. The clock gets there in the year 2167. */
+const MAX_FIRST_TERM = 2 ** 52;
+
 /** The fields of a snapshot's head (state/interpreter.ts) that a restore changes, or `inspect` shows. */
 interface Head {
   readonly format: number;
@@ -121,7 +130,14 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
   await writer.write(head.finish());
   for await (const piece of reader.rest()) await writer.write(piece);
   await writer.commit();
-  await beginLogAfter(storage, position);
+  // The snapshot's term must be equal on all members, but the term in which a member begins need not.
+  await beginLogAfter(storage, { index, term: Math.max(position.term, termAt(parts.runtime.timeOfDay())) });
+}
+
+/** The term for a time of day in ms; 0 or less if the clock is far off. */
+function termAt(timeOfDay: number): number {
+  const term = Math.floor(timeOfDay - EPOCH) * TERMS_PER_MS;
+  return term <= MAX_FIRST_TERM ? term : 0;
 }
 
 /** A backup's head without the code that ran before it. With bundles, the new cluster activates its own first. */

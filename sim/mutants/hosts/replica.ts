@@ -57,6 +57,14 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-restore-repeats-fencing-tokens",
+    rule: "A second restore of one backup gives out higher fencing tokens than the first.",
+    file: "host/replica/operations/restore.ts",
+    text: "Math.max(position.term, termAt(",
+    instead: "Math.max(position.term, 0 * termAt(",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
     name: "replica-restores-share-an-identity",
     rule: "Two restores of one backup give two clusters.",
     file: "host/transport/cluster-identity.ts",

@@ -98,11 +98,17 @@ export class Disasters {
     world.probe("replicas restored");
     if (founders.length < 3 || founders.length < world.members.length) return;
     await this.settled();
+    const terms = () => founders.flatMap(({ up }) => (up?.isLeader ? [up.node.term] : []));
+    const lastToken = Math.max(...terms());
     await this.#stopAll([], promised);
     prepare(founders);
     await this.#slip(founders);
     prepare(founders);
     start(founders, "member");
+    await this.settled();
+    const repeated = terms().find((term) => term <= lastToken);
+    if (repeated !== undefined)
+      world.violate("fencing", `a leader has token ${repeated} after a second restore, and ${lastToken} was given out`);
     world.probe("backups restored twice");
   }
 

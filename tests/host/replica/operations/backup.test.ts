@@ -72,6 +72,24 @@ describe("a replica's backup", () => {
     expect(await (await start(machine, options)).queries.lines()).toEqual(["saved", "new"]);
   });
 
+  it("that is restored twice gives higher fencing tokens the second time, also in a hundred years", async () => {
+    await backUp(journal);
+    vi.useFakeTimers({ toFake: ["Date"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const tokens: number[] = [];
+    for (const year of [2030, 2031, 2130]) {
+      vi.setSystemTime(Date.UTC(year, 0));
+      const options = { data: path(`${year}`), restore: path("backup") };
+      for (const _ of ["restore", "restart"]) {
+        const restored = await start(journal, options);
+        await restored.commands.add("new");
+        tokens.push(restored.node.term);
+        await restored.stop();
+      }
+    }
+    expect(tokens).toEqual([...new Set(tokens)].sort((one, other) => one - other));
+  });
+
   longTest("of a .wasm machine is restored and inspected", async () => {
     const source =
       "let n: u32 = 0;\nexport function add(by: u32): u32 { return (n += by); }\n/** @query */\nexport function total(): u32 { return n; }";
