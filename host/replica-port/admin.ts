@@ -1,7 +1,6 @@
 /** The administration routes of a replica. Its members have no HTTP addresses, so peer requests reach them. */
 
 import { MEMBER_STATUS_PREFIX, RESYNC_PATH, resyncSchema, STATUS_PATH } from "../client/admin-body.js";
-import { TIMEOUT_HEADER } from "../client/headers.js";
 import { HttpError } from "../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../http/response.js";
 import { backupFilePieces } from "../member/backup-file.js";
@@ -14,7 +13,7 @@ import { httpAddressIn } from "../port/cluster/served-node.js";
 import { expectParameters, memberId } from "../port/net/http/request-target.js";
 import type { RequestContext, Route } from "../port/net/http/route.js";
 import { adminRoutes, readJson } from "../port/routes/admin.js";
-import { BACKUP_PATH, sendBackup } from "../port/routes/backup.js";
+import { BACKUP_PATH, sendBackup, wantsStream } from "../port/routes/backup.js";
 import { SYSTEM_RUNTIME } from "../port/runtime.js";
 import { NotAppliedError } from "../replica/calls/limits.js";
 import type { BackupSink } from "../replica/operations/operations.js";
@@ -138,12 +137,10 @@ async function resync({ operations }: RunningReplica, context: RequestContext): 
 async function backup({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {
   expectParameters(context.target.query, []);
   const timeout = context.deadline - SYSTEM_RUNTIME.now();
-  // `metalraft backup` makes the file itself. It names a time limit, or at least no user agent, unlike curl and fetch.
-  const wantsFile = context.header(TIMEOUT_HEADER) === undefined && context.header("user-agent") !== undefined;
   const send: BackupSink<BufferedResponse> = (info, pieces) =>
-    wantsFile
-      ? sendBackup(context, { ...info, bytes: fileBytes(info.bytes) }, backupFilePieces(info, pieces))
-      : sendBackup(context, info, pieces);
+    wantsStream(context)
+      ? sendBackup(context, info, pieces)
+      : sendBackup(context, { ...info, bytes: fileBytes(info.bytes) }, backupFilePieces(info, pieces));
   try {
     return await refusing(() => operations.backup(send, { timeout }));
   } catch (error) {

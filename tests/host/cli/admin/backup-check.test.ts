@@ -1,10 +1,11 @@
 /** A part of a backup never passes as a whole one. */
 
 import { once } from "node:events";
-import { existsSync, readdirSync } from "node:fs";
-import { createServer } from "node:http";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { createServer, get } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { checkBackup } from "../../../../host/cli/admin/backup-check.js";
 import { TIMEOUT_HEADER } from "../../../../host/client/headers.js";
@@ -134,7 +135,10 @@ test.each([
   expect(restored).toEqual(bytes);
 });
 
-test("a replica tells other HTTP clients the length of the file", async () => {
-  const response = await fetch(`${await serve("plain", "value")}/v1/backup`);
-  expect(response.headers.get("content-length")).toBe(String((await response.arrayBuffer()).byteLength));
+test.each(["plain", "server"] as const)("%s: a client without any header gets the whole file", async (kind) => {
+  const [response] = await once(get(`${await serve(kind, "value")}/v1/backup`), "response");
+  const [file, bytes] = [join(temporaryDirectory(), "downloaded"), await buffer(response)];
+  expect(response.headers["content-length"]).toBe(String(bytes.length));
+  writeFileSync(file, bytes);
+  expect(await responseOf(["inspect", file])).toContain("correct");
 });
