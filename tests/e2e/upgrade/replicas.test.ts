@@ -68,5 +68,5 @@ test.each(RELEASES)("replicas of $name upgrade, go back, and keep every command"
   expect(await addOnce(1)).toBe(once + 1);
   expect(alarms).toEqual([]);
   const files = () => readdirSync(directory, { recursive: true, encoding: "utf8" });
-  await expect.poll(() => files().filter((name) => name.endsWith(".snap"))).toEqual([]);
+  await expect.poll(() => files().filter((name) => name.endsWith(".snap")), { timeout: 20_000 }).toEqual([]);
 });

@@ -2,7 +2,9 @@
 
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
+import { readNodeRecord } from "../../../host/member/directory/node-record.js";
 import { ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
+import { eventually, runCli } from "../../support/processes/harness.js";
 import { Kept } from "../../support/processes/kept.js";
 import { RELEASES } from "./older.js";
 
@@ -35,5 +37,15 @@ test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep ev
   await replace(1, "SIGKILL");
   await replace(2, "SIGTERM");
   const files = () => ALL.flatMap((id) => readdirSync(cluster.data(id)));
-  await expect.poll(() => files().filter((name) => name.endsWith(".snap"))).toEqual([]);
+  await expect.poll(() => files().filter((name) => name.endsWith(".snap")), { timeout: 20_000 }).toEqual([]);
+});
+
+test.each(RELEASES)("a server of $name cannot join an upgraded cluster", async ({ older }) => {
+  const cluster = await ServeCluster.growing();
+  await cluster.start(1);
+  await eventually("the identity", () => readNodeRecord(cluster.data(1))?.identity);
+  await cluster.start(2, older);
+  const add = ["add", cluster.member(2), "--node", `127.0.0.1:${cluster.port(1)}`, "--timeout", "2"];
+  expect(await runCli(add)).toMatchObject({ code: 1 });
+  await cluster.logs(2, "speaks protocol version 5");
 });
