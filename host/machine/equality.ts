@@ -174,8 +174,7 @@ export function areEqualStates(one: unknown, other: unknown): boolean {
 let recent = { keys: [""], sorted: [""] };
 
 /** An object's keys and values in turn, sorted by key. */
-function sortedItemsOf(object: object): unknown[] {
-  const keys = Object.keys(object);
+export function sortedItemsOf(object: object, keys = Object.keys(object)): unknown[] {
   if (keys.length !== recent.keys.length || keys.some((key, at) => key !== recent.keys[at]))
     recent = { keys, sorted: keys.toSorted() };
   const items: unknown[] = [];

@@ -9,6 +9,7 @@ import type { Pin } from "./pin.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
 import type { Columns } from "./sqlite/schema/columns.js";
 import type { Migrations } from "./sqlite/schema/migration-list.js";
+import type { UndoLog } from "./undo/undo-log.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 
@@ -146,8 +147,10 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly withPin?: <Result>(pin: Pin, call: () => Result) => Result;
   /** Whether the machine keeps its state in a store of its own, such as a database. */
   readonly isDurable?: boolean;
-  /** Whether a command that throws changes nothing. The machine's store then has `CommandIsolation`. */
+  /** Whether a command that throws changes nothing. That takes `undoLog`, or a store with `CommandIsolation`. */
   readonly isAtomic?: boolean;
+  /** Set for a state of plain data in memory. Its handlers are called through it, even if the machine is not atomic. */
+  readonly undoLog?: UndoLog | undefined;
   /** Whether `isAtomic` is only the default, which does not hold for entries below `ClusterVersion.PINNED`. */
   readonly isAtomicByDefault?: boolean;
   /** Set for a strict SQLite machine. The names of the tables that may differ are sorted, and in lower case. */

@@ -224,7 +224,9 @@ function checkBehaviour(value: object, kind: DataKind): string | undefined {
 
 /** Finds the properties that {@link checkKeys} overlooks, without making a string of each index. */
 function hasExtraProperty(value: object, kind: DataKind): boolean {
-  if (Object.getOwnPropertySymbols(value).length > 0) return true;
+  // The undo log gives a collection a hidden iterator.
+  const isCollection = kind === "Map" || kind === "Set";
+  if (Object.getOwnPropertySymbols(value).some((key) => !isCollection || key !== Symbol.iterator)) return true;
   if (kind === "Uint8Array") return hasNamedProperty(value as Uint8Array);
   return Array.isArray(value) && value.length > VALUES_PER_STEP && Object.values(value).length > value.length;
 }

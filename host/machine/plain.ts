@@ -1,6 +1,7 @@
 /** Machines whose state is plain data in memory. Their snapshots are automatic. */
 
 import { FieldWriter } from "../base/bytes.js";
+import { kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import { ByteReader, concat, streamOf } from "./byte-stream.js";
 import { type DataHash, hashInSteps, hashOf } from "./equality.js";
@@ -22,6 +23,7 @@ import type { WithNewFields } from "./new-fields.js";
 import { dataKindOf } from "./plain-data.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
+import { undoLog } from "./undo/undo-log.js";
 
 /** The frames of a snapshot are joined into pieces of this size. */
 const PIECE_BYTES = 256 << 10;
@@ -43,6 +45,11 @@ type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
 export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine = Machine, S = InputSchema>
   extends BaseDefinition<C, Q, State, I, S> {
   readonly previous?: P;
+  /**
+   * Whether only a command that returns changes the state; default true. With false, handlers get the state itself:
+   * they scan large collections faster, but writes before an error stay, and a replay is checked only by its results.
+   */
+  readonly atomic?: boolean;
   /** Makes the state of a new cluster. */
   initial(): State;
   /** Turns the state of an older version into one of this version. With `previous`, it is first rehearsed on a copy. */
@@ -50,7 +57,8 @@ export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine 
 }
 
 /**
- * Defines a state machine. Its commands change the state in place, and depend on nothing but the state, their input and their context.
+ * Defines a state machine. Its commands change the state in place, and depend on nothing but the state, their input and
+ * their context. A command that throws changes nothing.
  * @throws {TypeError} if a command is `async`, or the initial state is not plain data
  * @example
  * const counter = defineMachine({
@@ -84,8 +92,10 @@ export function defineMachine<
 export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
   definition: MachineDefinition<State, C, Q>,
 ): Machine<State, C, Q> {
-  const base = checkDefinition(definition, { initial: true, migrate: false });
+  const base = checkDefinition(definition, { initial: true, migrate: false }, ["atomic"]);
   const subject = `machine "${base.name}"`;
+  const { atomic = true } = definition;
+  if (typeof atomic !== "boolean") throw new TypeError(`atomic of ${subject} is ${kindOf(atomic)}: give true or false`);
   refuseAsync("command", subject, base.commands);
   refuseAsync("query", subject, base.queries);
   refuseAsync("due", subject, base.due ?? {});
@@ -98,14 +108,20 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
     for (const _ of checkState(state, `${source}() of ${subject}`));
     return state;
   };
-  const initial = () => checked(definition.initial(), "initial");
-  if (initial() === definition.initial()) {
+  const initial = () =>
+    checked(
+      undoLog.bypass(() => definition.initial()),
+      "initial",
+    );
+  if (initial() === undoLog.bypass(() => definition.initial())) {
     throw new TypeError(
       `initial() of ${subject} returns the same object each time: make a new one, or replicas would share their state`,
     );
   }
   const machine: Machine<State, C, Q> = {
     ...base,
+    isAtomic: atomic,
+    undoLog,
     initial,
     openStore: ({ notice, slicer }) => new PlainStore(initial(), subject, slicer, notice && new HeapMonitor(notice)),
   };
@@ -113,7 +129,8 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
   if (definition.migrate === undefined) return machine;
   return {
     ...machine,
-    migrate: (state, from) => checked(definition.migrate?.(state, from) ?? (state as State), "migrate"),
+    migrate: (state, from) =>
+      checked(undoLog.bypass(() => definition.migrate?.(state, from)) ?? (state as State), "migrate"),
   };
 }
 

@@ -118,7 +118,9 @@ function machineOf(program: WasmProgram): Machine<WasmState> & AnyWasmMachine {
     }),
   });
   const handlers = program.isTyped ? typedHandlers(program) : untypedHandlers(program);
-  return { ...base, ...handlers, fingerprint: file.origin ?? sha256, codeDigest: sha256, program };
+  // The program runs on a copy of the memory, and only a command that succeeds copies it back.
+  const unguarded = { isAtomic: false, undoLog: undefined };
+  return { ...base, ...handlers, ...unguarded, fingerprint: file.origin ?? sha256, codeDigest: sha256, program };
 }
 
 /**

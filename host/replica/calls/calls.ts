@@ -62,7 +62,8 @@ export class Calls implements CallListeners {
   constructor(options: CallsOptions) {
     const { interpreter, keys, machine, maxPending, monitor, runtime, timeout } = options;
     const limits = new CallLimits(runtime, timeout, maxPending);
-    const handlers = new HandlerMonitor(options);
+    const hasViews = () => interpreter.versions.isAtomic && interpreter.versions.machine.undoLog !== undefined;
+    const handlers = new HandlerMonitor({ ...options, hasViews });
     const submitter = new Submitter({ ...options, versions: interpreter.versions, limits });
     const queryRunner = new QueryRunner({
       ...options,

@@ -14,6 +14,8 @@ export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
   readonly electionTimeout: number;
   readonly notices: Notices;
+  /** Whether handlers get views of the state, which are slower to read than the state itself. */
+  hasViews(): boolean;
   /** Called with every error of a command or a query. */
   onThrow?(error: unknown): void;
 }
@@ -35,7 +37,9 @@ export class HandlerMonitor {
     const subject = kind === "due" ? `due.${name}` : `${kind === "schema" ? "the schema of" : kind} "${name}"`;
     this.#report("slow-call", subject, () => {
       const effect = `longer than the election timeout of ${electionTimeout} ms`;
-      return `${subject} blocked this member for ${Math.round(ms)} ms, ${effect}: do less in one call, or raise capacity.electionTimeout`;
+      const hint = "do less in one call, or raise capacity.electionTimeout";
+      const scans = kind !== "schema" && this.options.hasViews() ? ". Scans are faster with atomic: false" : "";
+      return `${subject} blocked this member for ${Math.round(ms)} ms, ${effect}: ${hint}${scans}`;
     });
   }
 
@@ -45,6 +49,13 @@ export class HandlerMonitor {
     if (!isBug(error)) return;
     const subject = `${kind} "${name}"`;
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
+  }
+
+  /** Reports a query that has written to a state in memory. */
+  wrote(name: string): void {
+    const subject = `query "${name}"`;
+    const hint = "change it only in commands, and sort only copies";
+    this.#report("stray-write", subject, () => `${subject} has changed the state, which was undone: ${hint}`);
   }
 
   schemaFailed(failure: string, cause: unknown): void {

@@ -206,7 +206,7 @@ export class Scheduler {
     const { rules, versions } = this.#options.interpreter;
     const bundle = versions.runningBundle;
     if (rules.isCommandOff(name, bundle) || rules.isReaderOff("due", name, bundle)) return undefined;
-    return versions.run({ kind: "due", name, bundle }, () => dueTime(versions.machine, name, state));
+    return versions.read({ kind: "due", name, bundle }, state, (view) => dueTime(versions.machine, name, view));
   }
 
   /** Holds other commands back, applies the log, and runs a timer if due. False if the leader cannot append now. */

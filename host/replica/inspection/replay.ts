@@ -152,8 +152,8 @@ export class Replay {
     const { queries } = machine;
     if (handlerOf(queries, name) === undefined)
       throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
-    return this.#interpreter.versions.run({ kind: "query", name }, () =>
-      callQuery(machine, name, this.store.state, input),
+    return this.#interpreter.versions.read({ kind: "query", name }, this.store.state, (state) =>
+      callQuery(machine, name, state, input),
     );
   }
 

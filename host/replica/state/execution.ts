@@ -13,7 +13,11 @@ import {
   REFUSED_COMMIT,
   SKIPPED,
   UNDONE,
+  withWrites,
 } from "./outcome-journal.js";
+import type { Versions } from "./versions.js";
+
+type Command = (state: unknown) => unknown;
 
 export interface Execution {
   /** The command's outcome, encoded as a session stores it. */
@@ -23,29 +27,57 @@ export interface Execution {
   readonly checksum: number;
 }
 
-export function executeInMemory(name: string, run: () => unknown): Execution {
+/** The part of {@link Versions} that says how a command runs. */
+type Rules = Pick<Versions, "isAtomic" | "isExact" | "isMigratedEarly" | "machine">;
+
+/** Runs a command of a machine in memory. */
+export function executeInMemory(name: string, run: Command, state: unknown, rules: Rules): Execution {
+  const { undoLog } = rules.machine;
+  if (undoLog !== undefined && rules.isAtomic) {
+    const change = undoLog.change(state, run, (result) => returned(name, expectFinished(name, result), true));
+    if ("error" in change) {
+      const execution = threw(change.error, undefined);
+      return change.isUndone ? undone(execution) : execution;
+    }
+    // A state that was migrated early has another shape, so its writes cannot be compared with the active version's.
+    const writes = rules.isMigratedEarly ? undefined : change.checksum;
+    return withChecksum(change.value, withWrites(change.value.checksum, writes));
+  }
   try {
-    const result = run();
-    if (!isPromise(result)) return returned(name, result);
-    Promise.resolve(result).catch(() => undefined);
-    throw asyncError(`command "${name}"`);
+    const result = undoLog === undefined ? run(state) : undoLog.bypass(() => run(state));
+    const execution = returned(name, expectFinished(name, result));
+    if (undoLog === undefined || !rules.isExact) return execution;
+    return withChecksum(execution, withWrites(execution.checksum, undefined));
   } catch (error) {
     return threw(error, undefined);
   }
 }
 
-/** Runs a command of a durable machine. It throws only for a failure of this member's store. */
-export function execute({ body, name }: Entry, run: () => unknown, durability: Durability): MaybePromise<Execution> {
+function expectFinished(name: string, result: unknown): unknown {
+  if (!isPromise(result)) return result;
+  Promise.resolve(result).catch(() => undefined);
+  throw asyncError(`command "${name}"`);
+}
+
+/**
+ * Runs a command of a durable machine. It throws only for a failure of this member's store.
+ * @param undo if it is given, it is called when the command throws or its result cannot be returned
+ */
+export function execute(
+  { body, name }: Entry,
+  run: () => unknown,
+  durability: Durability,
+  undo?: () => void,
+): MaybePromise<Execution> {
+  const succeed = (result: unknown) => returned(name, result, undo !== undefined);
   const fail = (error: unknown) => {
+    undo?.();
     markIfFromInput(error, body);
     return threw(error, durability);
   };
   try {
     const result = run();
-    if (!isPromise(result)) return returned(name, result);
-    return Promise.resolve(result)
-      .then((value) => returned(name, value))
-      .catch(fail);
+    return isPromise(result) ? Promise.resolve(result).then(succeed).catch(fail) : succeed(result);
   } catch (error) {
     return fail(error);
   }
@@ -57,6 +89,8 @@ export interface IsolatedCommand {
   readonly kind: TransactionKind;
   /** Whether the command's changes are undone if it throws. */
   readonly isAtomic: boolean;
+  /** Whether that also holds if its result cannot be returned. */
+  readonly isExact: boolean;
 }
 
 /**
@@ -64,7 +98,7 @@ export interface IsolatedCommand {
  * @throws {ChangedOutcomeError} before the store keeps the changes
  */
 export async function executeIsolated(
-  { entry, index, isAtomic, kind }: IsolatedCommand,
+  { entry, index, isAtomic, isExact, kind }: IsolatedCommand,
   run: () => unknown,
   durability: Durability,
   journal: OutcomeJournal,
@@ -72,14 +106,12 @@ export async function executeIsolated(
 ): Promise<Execution> {
   let execution: Execution | undefined;
   let isUndone = false;
-  const undo = (error: unknown) => {
+  const undo = () => {
     isUndone = true;
     durability.isolation?.undoCommand();
-    throw error;
   };
   const keep = (ran: Execution) => {
-    // Members that differ only in `atomic` have the same error and other rows. The checksum shows it.
-    const executed = isUndone ? { ...ran, checksum: ran.checksum ^ UNDONE } : ran;
+    const executed = isUndone ? undone(ran) : ran;
     const recorded = journal.find(entry, index) ?? executed.checksum;
     if (recorded !== executed.checksum && recorded !== REFUSED_COMMIT) throw new ChangedOutcomeError(entry.name, index);
     execution = executed;
@@ -87,7 +119,10 @@ export async function executeIsolated(
   };
   const apply = () => {
     isUndone = false;
-    const executing = execute(entry, isAtomic ? () => catching(run, undo) : run, durability);
+    const executing =
+      isAtomic && isExact
+        ? execute(entry, run, durability, undo)
+        : execute(entry, isAtomic ? () => catching(run, undo) : run, durability);
     return isPromise(executing) ? executing.then(keep) : keep(executing);
   };
   try {
@@ -102,7 +137,11 @@ export async function executeIsolated(
   return execution;
 }
 
-function catching(run: () => unknown, onError: (error: unknown) => never): unknown {
+function catching(run: () => unknown, undo: () => void): unknown {
+  const onError = (error: unknown) => {
+    undo();
+    throw error;
+  };
   try {
     const result = run();
     return isPromise(result) ? Promise.resolve(result).catch(onError) : result;
@@ -140,9 +179,18 @@ export function skipped(name: string, index: number): Execution {
   return { response: encodeError(error), own: { error: detachError(error) }, checksum: SKIPPED };
 }
 
-function returned(name: string, result: unknown): Execution {
+/** Members that differ only in `atomic` have the same error and other states. The checksum shows it. */
+function undone(execution: Execution): Execution {
+  return withChecksum(execution, execution.checksum ^ UNDONE);
+}
+
+function withChecksum({ own, response }: Execution, checksum: number): Execution {
+  return { response, own, checksum };
+}
+
+function returned(name: string, result: unknown, canUndo = false): Execution {
   const outcome = { result };
-  const response = encodeResult(name, result);
+  const response = encodeResult(name, result, canUndo);
   return { response, own: typeof result === "object" ? undefined : outcome, checksum: checksumOf(outcome) };
 }
 

@@ -715,7 +715,7 @@ export class Interpreter {
     let runs = 0;
     let begun = 0;
     let blockedMs = 0;
-    const run = () => {
+    const run = (view: unknown) => {
       // A store may run the command again, and the first run may have changed its input.
       const own = runs++ === 0 ? input : decodeData(entry.body);
       begun = handlers?.now() ?? 0;
@@ -723,7 +723,7 @@ export class Interpreter {
       try {
         const pin = this.versions.pinOf(origin);
         const context = contextOf(entry, index, origin.time, pin);
-        return this.versions.runPinned(pin, () => handler.call(machine.commands, state, own, context));
+        return this.versions.runPinned(pin, () => handler.call(machine.commands, view, own, context));
       } finally {
         if (handlers !== undefined) handlers.runningCommand = undefined;
         blockedMs = (handlers?.now() ?? 0) - begun;
@@ -733,10 +733,10 @@ export class Interpreter {
     this.changedAt = index;
     const seed = this.hasOutcome(entry, index) ? undefined : entry.seedLow;
     const command = { kind: "command", name, index, seed, bundle: this.versions.bundle } as const;
-    const watched = () => this.versions.run(command, run);
+    const watched = (view = state) => this.versions.run(command, () => run(view));
     if (durability === undefined) {
       this.#expectUnrequested(entry, index);
-      const execution = executeInMemory(name, watched);
+      const execution = executeInMemory(name, watched, state, this.versions);
       this.#noteIfSlow(entry, index, blockedMs);
       return this.#complete(entry, index, keep, execution);
     }
@@ -768,8 +768,8 @@ export class Interpreter {
   ): MaybePromise<void> {
     if (durability.isolation !== undefined) {
       this.#isolatedIndex = index;
-      const { isAtomic } = this.versions;
-      const command = { entry, index, kind: this.#transactionKind("command"), isAtomic };
+      const { isAtomic, isExact } = this.versions;
+      const command = { entry, index, kind: this.#transactionKind("command"), isAtomic, isExact };
       return executeIsolated(command, run, durability, this.journal, beforeCommit).then((execution) =>
         this.#complete(entry, index, keep, execution),
       );

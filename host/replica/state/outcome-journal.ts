@@ -33,6 +33,8 @@ export const REFUSED_COMMIT = 2;
 export const SKIPPED = 3;
 /** The bit that is flipped in the checksum of an error whose command was undone. */
 export const UNDONE = 4;
+/** The bits that cover the writes in the checksum of a command in memory that has returned. See {@link withWrites}. */
+const WRITES = 0xffff;
 
 /** A replay has given a command another outcome than it had. */
 export class ChangedOutcomeError extends Error {
@@ -40,11 +42,18 @@ export class ChangedOutcomeError extends Error {
   constructor(
     readonly command: string,
     readonly index: number,
+    isInWrites = false,
   ) {
     super(
-      `command "${command}" at index ${index} has another outcome than when it first ran: the program was edited, or the command is not ` +
-        "deterministic. Start the earlier program once and stop it cleanly, or give the edited machine a higher version and the earlier one " +
-        `as previous. To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory, or give the option development`,
+      `command "${command}" at index ${index} has another outcome than when it first ran: the program was edited, or ` +
+        "the command is not deterministic. Start the earlier program once and stop it cleanly with replica.stop(), or " +
+        "give the edited machine a higher version and the earlier one as previous. " +
+        (isInWrites
+          ? "Only its writes to the state differ. If the program keeps objects of the state between calls, as in an " +
+            "index, it needs atomic: false. "
+          : "") +
+        `To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory, or give the option ` +
+        "development",
     );
   }
 }
@@ -55,6 +64,28 @@ export function checksumOf(outcome: Outcome): number {
   if (isSqliteError(error) || hasEngineClass(error)) return ENGINE_ERROR;
   const stored = decodeOutcome(encodeError(error));
   return ~hashOf(stored).low;
+}
+
+/**
+ * The checksum of a command in memory that has returned, from `ClusterVersion.EXACT` on:
+ *
+ *   16 bits of the result's checksum | 16 bits of both checksums; 0 exactly if the writes are not known
+ *
+ * A machine that is not atomic does not know its writes. So a program can switch `atomic` off, member by member.
+ */
+export function withWrites(result: number, writes: number | undefined): number {
+  return (result & ~WRITES) | (writes === undefined ? 0 : scramble(result ^ writes) & WRITES || 1);
+}
+
+/** Whether two checksums differ only because one of them does not know the writes. They then count as equal. */
+function lacksOnlyWrites(one: number, other: number): boolean {
+  return haveOneResult(one, other) && ((one & WRITES) === 0 || (other & WRITES) === 0);
+}
+
+/** Whether two checksums of {@link withWrites} have the same result. A small checksum is one of the constants above. */
+function haveOneResult(one: number, other: number): boolean {
+  const isConstant = (checksum: number) => checksum > 0 && checksum < 2 * UNDONE;
+  return ((one ^ other) & ~WRITES) === 0 && !isConstant(one) && !isConstant(other);
 }
 
 export interface Difference {
@@ -111,7 +142,10 @@ export class OutcomeJournal {
    */
   record(entry: Entry, index: number, checksum: number, isStored = true): void {
     const recorded = this.find(entry, index);
-    if (recorded !== undefined && recorded !== checksum) throw new ChangedOutcomeError(entry.name, index);
+    if (recorded !== undefined && recorded !== checksum && !lacksOnlyWrites(recorded, checksum)) {
+      const isInWrites = haveOneResult(recorded, checksum) && (recorded ^ checksum) !== UNDONE;
+      throw new ChangedOutcomeError(entry.name, index, isInWrites);
+    }
     // The replay of a long log must not overwrite the records that it has yet to reach.
     if (index <= this.last - SLOTS) return;
     this.#names[index % SLOTS] = entry.name;
@@ -197,8 +231,12 @@ export class OutcomeJournal {
     const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
     for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
       const own = this.#offsetOf(index);
-      const checksums = [theirs.getInt32(at, true), this.#view.getInt32(own, true)];
-      if (tagAt(theirs, at) === tagAt(this.#view, own) && checksums[0] !== checksums[1])
+      const checksums: [number, number] = [theirs.getInt32(at, true), this.#view.getInt32(own, true)];
+      if (
+        tagAt(theirs, at) === tagAt(this.#view, own) &&
+        checksums[0] !== checksums[1] &&
+        !lacksOnlyWrites(...checksums)
+      )
         return {
           index,
           name: this.#names[index % SLOTS],

@@ -56,16 +56,18 @@ export type Outcome = { readonly result: unknown } | { readonly error: unknown }
 
 /**
  * Encodes a command's result as its session stores it.
+ * @param canUndo whether the command is undone if this throws
  * @returns a view of a shared buffer: copy it to keep it for long
  * @throws {DataError} if the result is not plain data
  */
-export function encodeResult(command: string, result: unknown): Uint8Array {
+export function encodeResult(command: string, result: unknown, canUndo = false): Uint8Array {
   if (result === undefined) return NO_RESULT;
   if (typeof result === "number") {
     NUMBER_VIEW.setFloat64(0, result);
     return results.copy(NUMBER);
   }
-  checkData(result, `command "${command}" has taken effect, but cannot return its result`, "result");
+  const effect = canUndo ? "was undone, because it" : "has taken effect, but";
+  checkData(result, `command "${command}" ${effect} cannot return its result`, "result");
   return results.copy(encodeTransient([RETURNED, result]));
 }
 

@@ -221,7 +221,8 @@ export class Versions {
 
   /** Whether a command that throws is undone. */
   get isAtomic(): boolean {
-    const { isAtomic, isAtomicByDefault } = this.#machine;
+    const { isAtomic, isAtomicByDefault, undoLog } = this.#machine;
+    if (undoLog !== undefined) return isAtomic === true && this.isExact;
     return isAtomic === true && (isAtomicByDefault !== true || this.clusterVersion >= ClusterVersion.PINNED);
   }
 
@@ -382,6 +383,18 @@ export class Versions {
     const isGuarded = handler.kind === "command" && this.isExact;
     const run = isGuarded ? () => runCommand(this.#machine, handler.name, call) : call;
     return stalls === undefined ? run() : stalls.run(handler, run, this.#store.durability !== undefined);
+  }
+
+  /**
+   * Runs a query or a timer's function. In memory, it gets the same kind of state as the commands do.
+   * @param onUndone called if it has written to the state, and that was undone
+   */
+  read<Result>(handler: Handler, state: unknown, reader: (state: unknown) => Result, onUndone?: () => void): Result {
+    const { undoLog } = this.#machine;
+    return this.run(handler, () => {
+      if (undoLog === undefined) return reader(state);
+      return this.isAtomic ? undoLog.read(state, reader, onUndone) : undoLog.bypass(() => reader(state));
+    });
   }
 
   /** Applies an entry that raises the cluster version. The first secret stays, as two leaders may each propose one. */

@@ -47,6 +47,9 @@ export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome:
       rule: "queries change nothing",
       text: `${subjectOf(call)} changes the state, which only a command may do.${framesOf(outcome.error)}`,
     };
+  // By name, because the machine may come from another copy of the library.
+  if (Object(outcome.error).name === "DataError" && Object(outcome.error).path === "state")
+    return { rule: "plain data", text: `${subjectOf(call)} ${showOutcome(outcome)}.${framesOf(outcome.error)}` };
   if (!isEngineError(outcome.error)) return checkConduct(call, outcome);
   const hint = "The engine raised this error. To refuse an input, check it and throw an error of your own.";
   return {

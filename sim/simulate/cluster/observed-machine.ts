@@ -21,7 +21,7 @@ import { checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, type Read, within } from "../environment/environment.js";
-import { invoke, runPinned } from "../environment/invoke.js";
+import { invoke, runPinned, withState } from "../environment/invoke.js";
 import { isConnection, overrideFunctions } from "../environment/sqlite.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
@@ -130,6 +130,8 @@ export class ObservedMachine {
     this.#codes.set(code.version, code);
     return {
       ...code,
+      // `invoke` uses the undo log, so that the checks see the state after a command has been kept or undone.
+      undoLog: undefined,
       previous: previous && this.#wrap(previous),
       ...(initial && { initial: (state) => this.#setUp(code, state, 0, EPOCH, () => initial(state)) }),
       ...(migrate && {
@@ -150,7 +152,9 @@ export class ObservedMachine {
         byName(
           due,
           (name) => (state: unknown) =>
-            calls.mayRunTimers && this.process.isAlive() ? track(due[name]?.(state)) : undefined,
+            calls.mayRunTimers && this.process.isAlive()
+              ? track(withState(code, state, (view) => due[name]?.(view)))
+              : undefined,
         ),
       ...schemasForEnvelopes(code, (id, validate) => {
         const occasion = {

@@ -49,6 +49,19 @@ function runIn(
   );
 }
 
+/**
+ * Calls a handler with the state as a replica gives it. A replica also undoes the writes of a query that returns. Here
+ * they stay, so that the checks find them.
+ */
+export function withState<Result>(machine: Machine, state: unknown, call: (state: unknown) => Result): Result {
+  const { isAtomic, undoLog } = machine;
+  if (undoLog === undefined) return call(state);
+  if (isAtomic !== true) return undoLog.bypass(() => call(state));
+  const change = undoLog.change(state, call, (result) => result as Result);
+  if ("error" in change) throw change.error;
+  return change.value;
+}
+
 /** Runs a machine's command or query in an environment. It gets copies of its arguments; the outcome is no copy. */
 export function invoke(
   machine: Machine,
@@ -62,12 +75,13 @@ export function invoke(
   const handlers = handlersOf(machine, kind);
   const handler = handlers[name] as Handler;
   const third = machine.caller === undefined ? context : { ...context, caller: copyValue(caller) };
-  const args: Parameters<Handler> = [state, copyValue(input), third];
+  const own = copyValue(input);
+  const call = (view: unknown) => handler.call(handlers, view, own, third);
   const db = isConnection(state) ? state : undefined;
   if (db !== undefined) overrideFunctions(db, environment.pin);
   const resetRowOrder = db && setRowOrder(db, environment);
   return andThen(
-    runIn(machine, environment, name, () => handler.apply(handlers, args), handler),
+    runIn(machine, environment, name, () => withState(machine, state, call), handler),
     (outcome) => {
       resetRowOrder?.();
       return outcome;

@@ -68,5 +68,5 @@ it.each([() => "a", () => [undefined], () => Promise.reject(new Error()), () => 
 it("a command that throws may have changed everything, unless its machine is atomic", () => {
   const machine = defineMachine({ ...BASE, commands, tags: { add: () => ["a"] } });
   const call = { name: "add", input: 0, outcome: { error: new Error() } };
-  expect([tagsOf(machine, call), tagsOf({ ...machine, isAtomic: true }, call)]).toEqual(["everything", []]);
+  expect([tagsOf({ ...machine, isAtomic: false }, call), tagsOf(machine, call)]).toEqual(["everything", []]);
 });

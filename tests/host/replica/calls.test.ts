@@ -70,7 +70,7 @@ describe("commands", () => {
     const cluster = new VirtualCluster(3);
     const replicas = await cluster.startAll(journal);
     await expect(cluster.settle(replicas[1].commands.refuse())).rejects.toBeInstanceOf(Rejection);
-    for (const replica of replicas) expect(await cluster.settle(replica.queries.lines())).toEqual(["before the error"]);
+    for (const replica of replicas) expect(await cluster.settle(replica.queries.lines())).toEqual([]);
   });
 
   it("refuse what is not plain data, with its name and path", async () => {
@@ -79,9 +79,7 @@ describe("commands", () => {
     await expect(commands.echo({ to: new Map([["a", [new URL("a:b")]]]) })).rejects.toThrow(
       'command "echo": input.to.get("a")[0] is an instance of URL',
     );
-    await expect(cluster.settle(commands.leak())).rejects.toThrow(
-      /"leak" has taken effect.*result\.list\[1\] is a function/,
-    );
+    await expect(cluster.settle(commands.leak())).rejects.toThrow(/"leak" was undone.*result\.list\[1\] is a function/);
     await expect(cluster.settle(commands.later())).rejects.toThrow('command "later" is async');
     await expect(commands.echo(new Uint8Array(2 << 20))).rejects.toMatchObject({
       name: "TooLargeError",

@@ -70,7 +70,7 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
   [
     "the state has an instance of a class",
     () => queue("class instance"),
-    /after command "claim", a snapshot cannot hold the state: state\.jobs\[0\]\.status is an instance of Claimed/,
+    /command "claim" throws DataError: the state cannot hold an instance of Claimed/,
   ],
   ["expiry is judged by the wall clock", () => locks("wall clock"), /"acquire" reads Date\.now\(\)/],
   [

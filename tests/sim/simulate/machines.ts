@@ -30,6 +30,7 @@ export function bank(
   const shared = new Map([["treasury", 1000]]);
   const machine = defineMachine({
     name: "bank",
+    atomic: bug !== "throws halfway",
     initial: () => ({ accounts: bug === "shared initial" ? shared : new Map(shared) }),
     commands: {
       transfer({ accounts }, { amount, from, to }: { from: string; to: string; amount: number }, context) {
@@ -76,6 +77,8 @@ export function queue(
   }
   const machine = defineMachine({
     name: "queue",
+    // A view is never identical to a constant, so with views, this bug is the same on all members.
+    atomic: bug !== "identity",
     initial: () => ({ jobs: [] as Job[], lastId: 0 }),
     commands: {
       push(state) {

@@ -78,10 +78,11 @@ describe("a key", () => {
   });
 });
 
-it("a command that changes the state and then throws warns, also if that is rare among its errors", async () => {
-  const till = (checksFirst: boolean) =>
+it("a command whose change stays after an error warns, also if that is rare among its errors", async () => {
+  const till = (checksFirst: boolean, atomic = false) =>
     defineMachine({
       name: "till",
+      atomic,
       initial: () => ({ total: 0 }),
       commands: {
         pay(state, amount: number) {
@@ -98,6 +99,7 @@ it("a command that changes the state and then throws warns, also if that is rare
     ),
   ]);
   expect(await warningsOf(simulate(till(true), { ...options, runs: 1 }))).toEqual([]);
+  expect(await warningsOf(simulate(till(false, true), { ...options, runs: 1 }))).toEqual([]);
 });
 
 describe("step.before", () => {

@@ -26,7 +26,7 @@ describe("a command with a key", () => {
     const [, { commands, queries }] = await cluster.startAll(journal);
     expect(await cluster.settle(commands.add("a", key))).toBe(1);
     await expect(cluster.settle(commands.refuse(undefined, { key: "r" }))).rejects.toMatchObject({ code: "NO" });
-    expect(await cluster.settle(queries.lines())).toEqual(["a", "before the error"]);
+    expect(await cluster.settle(queries.lines())).toEqual(["a"]);
   });
 
   it("is appended later if the log was full, although another entry has taken its index", async () => {

@@ -28,7 +28,7 @@ function notes(setting: string): Machine {
     tell: (lines: string[]) => note(lines) ?? setting,
   };
   const queries = { lines: (lines: string[]) => lines.join() };
-  return defineMachine({ name: "notes", initial: (): string[] => [], commands, queries }) as Machine;
+  return defineMachine({ name: "notes", atomic: false, initial: (): string[] => [], commands, queries }) as Machine;
 }
 
 /** The same in SQLite, with no option. */

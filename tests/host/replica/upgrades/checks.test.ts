@@ -65,6 +65,8 @@ it.each([
     const seats = (price: number) =>
       defineMachine({
         name: "seats",
+        // The checksum of the command's writes would show the difference first.
+        atomic: false,
         initial: () => ({ byId: new Map(), bySeat: new Map(), text: "x".repeat(bytes) }),
         commands: { book: ({ byId, bySeat }) => void bySeat.set("A1", byId.set(1, { price }).get(1)) },
       });
@@ -87,6 +89,7 @@ it("a state in memory of 20 MB is compared every two minutes, and after a snapsh
   const machineOf = (id: number) => {
     const machine = defineMachine({
       name: "owner",
+      atomic: false,
       initial: () => ({ owner: 0 }),
       commands: {
         claim(state, owner: number) {
