@@ -23,6 +23,7 @@ import { SQLITE_MUTANTS } from "./hosts/sqlite.js";
 import { STANDING_MUTANTS } from "./hosts/standings.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
+import { UNDO_MUTANTS } from "./hosts/undo.js";
 import { VERDICT_MUTANTS } from "./hosts/verdicts.js";
 import { WASM_MACHINE_MUTANTS } from "./hosts/wasm-machine.js";
 import type { HostMutant } from "./mutant.js";
@@ -38,6 +39,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...WASM_MACHINE_MUTANTS,
   ...SQLITE_MUTANTS,
   ...PIN_MUTANTS,
+  ...UNDO_MUTANTS,
   ...REPLICA_MUTANTS,
   ...BUNDLE_MUTANTS,
   ...CALL_MUTANTS,

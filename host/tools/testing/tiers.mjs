@@ -26,6 +26,7 @@ export const QUICK_FILES = [
   "tests/core/boundary/*.test.ts",
   "tests/host/{base,timer,http,session,machine/bundle,client,boards}/**/*.test.ts",
   "tests/host/machine/*.test.ts",
+  "tests/host/machine/undo/*.test.ts",
   "tests/host/cli/init/starter.test.ts",
   "tests/sim/{checkers,mutants,trace,explorer}/**/*.test.ts",
   "tests/host/storage/wal/commit.test.ts",

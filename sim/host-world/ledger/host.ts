@@ -32,6 +32,7 @@ import {
   type LedgerFile,
   type LedgerProgram,
   type MigrationRun,
+  type PlainLedger,
   plainLedger,
 } from "./machine.js";
 import type { Limit, Oracle, View } from "./oracle.js";
@@ -158,6 +159,12 @@ export class LedgerHost extends ReplicaHost {
     return this.formerOracle ?? this.world.oracle;
   }
 
+  /** The newest cluster version of the earlier release. Mostly, the next one makes this ledger's commands atomic. */
+  get earlierVersion(): number {
+    const { replicas, seed } = this.world.settings;
+    return replicas.isDurable || seed % 3 === 0 ? ClusterVersion.BUNDLES : ClusterVersion.PINNED;
+  }
+
   /** Whether the operator keeps the member from running until further notice. */
   get isKeptDown(): boolean {
     return this.#downUntil === Number.POSITIVE_INFINITY;
@@ -253,8 +260,9 @@ export class LedgerHost extends ReplicaHost {
     const { record, runtime } = replica?.operations.parts ?? {};
     const isInCluster = this.state === "member" && replica?.node.roles() !== 0;
     const { restoredIndex } = record?.facts ?? {};
-    const member = { id, oracle, offers: runtime?.maxClusterVersion, isInCluster, restoredIndex };
-    world.pins.applied(member, command, world.driver && state);
+    const { clusterVersion } = replica?.operations["context"].interpreter.versions ?? {};
+    const member = { id, oracle, offers: runtime?.maxClusterVersion, clusterVersion, isInCluster, restoredIndex };
+    world.pins.applied(member, command, world.driver && state, (state as Partial<PlainLedger>).refusedAt);
   }
 
   #emptyStore(): void {
@@ -339,7 +347,7 @@ export class LedgerHost extends ReplicaHost {
       ...(world.driver && directory && { directory }),
       ...(handlers && { watchdog: handlers, stallTimeout: STALL_MS, skipValues: handlers.skipValues }),
       ...(listed === undefined && { join: { address, contact }, replaces }),
-      runtime: Object.assign(incarnation, { maxClusterVersion: this.isEarlier ? ClusterVersion.BUNDLES : undefined }),
+      runtime: Object.assign(incarnation, { maxClusterVersion: this.isEarlier ? this.earlierVersion : undefined }),
       restore: backup && (() => backup),
       writeBackup,
       // A call that keeps its place for ever shows only with a low limit.

@@ -6,6 +6,7 @@ import { defineDurableMachine } from "../../../host/machine/durable.js";
 import type { CommandContext, Machine, MaybePromise, QueryContext } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
+import { guardOfView } from "../../../host/machine/undo/guard.js";
 import { withoutPadding } from "../kernel/renewals.js";
 
 /** The error of the timer's command `mark` if it runs before its time, or after it was cancelled. */
@@ -28,6 +29,12 @@ export interface Ledger {
   dueAt: number;
   /** The outbox's items, each with the time from which it is due. */
   mail: { readonly id: number; readonly at: number }[];
+}
+
+/** The ledger in memory. */
+export interface PlainLedger extends Ledger {
+  /** The index that {@link REFUSE} writes before it throws. It stays only below `ClusterVersion.EXACT`. */
+  refusedAt: number;
 }
 
 /** A span of indexes in which a member computes another state than the others. */
@@ -198,8 +205,43 @@ function definitionOf(program: LedgerProgram, define: (program: LedgerProgram) =
 }
 
 export function plainLedger(program: LedgerProgram): Machine {
-  const initial = () => ({ ...emptyLedger(program.version), ...(program.forgetsField && { fees: 0 }) });
-  return defineMachine({ ...definitionOf(program, plainLedger), initial }) as Machine;
+  const fields = { refusedAt: 0, ...(program.forgetsField && { fees: 0 }) };
+  const definition = definitionOf(program, plainLedger);
+  const { commands, due, queries } = definition;
+  const refuseHalfway = (ledger: PlainLedger, input: object, context: CommandContext) => {
+    ledger.refusedAt = context.index;
+    wreck(ledger);
+    refuse(ledger, input, context);
+  };
+  const careless = program.hasCallers && {
+    commands: { ...commands, ...withoutSources({ [REFUSE]: refuseHalfway }) },
+    queries: wrecking(queries),
+    due: wrecking(due),
+  };
+  const initial = (): Ledger => ({ ...emptyLedger(program.version), ...fields });
+  return defineMachine({ ...definition, ...careless, initial }) as Machine;
+}
+
+/** Makes writes that the oracle would notice. It spares a ledger without the undo log, where they would stay. */
+function wreck(ledger: Ledger): void {
+  if (guardOfView(ledger) === undefined) return;
+  ledger.items.unshift(ledger.items.pop() ?? -1);
+  for (const letter of ledger.mail.splice(0, 2)) Object.assign(letter, { at: 0 });
+  Reflect.deleteProperty(ledger, "dueAt");
+}
+
+/** Lets queries or timers write to the ledger, after they have read it. */
+function wrecking<Readers extends object>(readers: Readers): Readers {
+  const wrap =
+    (reader: (ledger: Ledger, ...rest: unknown[]) => unknown) =>
+    (ledger: Ledger, ...rest: unknown[]) => {
+      try {
+        return structuredClone(reader(ledger, ...rest));
+      } finally {
+        wreck(ledger);
+      }
+    };
+  return Object.fromEntries(Object.entries(readers).map(([name, reader]) => [name, wrap(reader)])) as Readers;
 }
 
 /** The file of a durable ledger, as one process sees it. */

@@ -1,4 +1,4 @@
-/** The rules on each side of the entry that raises the cluster version to `PINNED`. The checker sees each command. */
+/** The rules on each side of the entries that raise the cluster version. The checker sees each command. */
 
 import { ClusterVersion } from "../../../host/replica/state/cluster-version.js";
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
@@ -12,6 +12,8 @@ export interface PinnedMember {
   readonly oracle: object;
   /** The newest cluster version that the member's process offers; undefined for the newest of all. */
   readonly offers: number | undefined;
+  /** The cluster version that the member's log has reached. */
+  readonly clusterVersion: number | undefined;
   /** Whether the member's own configuration has it. */
   readonly isInCluster: boolean;
   /** The index of the backup from which its cluster was restored. */
@@ -26,14 +28,18 @@ export class PinChecker {
 
   constructor(private readonly world: Pick<World, "probe" | "violate">) {}
 
-  /** @param db the member's database, if the ledger is in SQLite */
-  applied(member: PinnedMember, command: AppliedCommand, db: unknown): void {
+  /**
+   * @param db the member's database, if the ledger is in SQLite
+   * @param refusedAt see `PlainLedger`; undefined unless the ledger is in memory
+   */
+  applied(member: PinnedMember, command: AppliedCommand, db: unknown, refusedAt: number | undefined): void {
     const { context, index, outcome } = command;
     const violate = (deed: string) => this.world.violate("pins", `at index ${index}, member ${member.id} ${deed}`);
     const uuid = uuidOf(context());
     const isPinned = uuid !== undefined;
     this.world.probe(isPinned ? "commands with a pin" : "commands before the switch");
-    if (isPinned && member.isInCluster && (member.offers ?? ClusterVersion.PINNED) < ClusterVersion.PINNED)
+    const { clusterVersion = isPinned ? ClusterVersion.PINNED : ClusterVersion.FIRST } = member;
+    if (member.isInCluster && (member.offers ?? clusterVersion) < clusterVersion)
       violate("meets rules that its release lacks");
     if (!isPinned && index > (member.restoredIndex ?? index)) violate("runs a restored cluster by the backup's rules");
     if (db !== undefined && isImported(db)) this.world.probe("imports served");
@@ -42,6 +48,11 @@ export class PinChecker {
     if (db !== undefined && hasThrownHalfway) {
       this.world.probe(isPinned ? "failed commands undone" : "failed commands kept");
       if (isPinned !== (stamp === undefined)) violate(`${isPinned ? "keeps" : "undoes"} half of a command`);
+    }
+    if (refusedAt !== undefined && member.clusterVersion !== undefined && hasThrownHalfway) {
+      const isExact = clusterVersion >= ClusterVersion.EXACT;
+      this.world.probe(`failed commands ${isExact ? "undone" : "kept"} in memory`);
+      if (isExact === (refusedAt === index)) violate(`${isExact ? "keeps" : "undoes"} half of a command`);
     }
     if (isPinned && stamp !== undefined && Math.round(1000 * Number(stamp.made)) !== Math.floor(context().now))
       violate(`has ${stamp.made} as SQL's time, and ${context().now} as the command's`);

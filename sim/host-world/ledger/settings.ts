@@ -106,10 +106,10 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
       isAimed: task !== undefined,
       isApplication: !random.oneIn(4),
       keyBytes: random.pick([2000, 1 << 20, 1 << 20]),
-      hasCarelessCaller: random.oneIn(6) || isSqlite,
+      hasCarelessCaller: random.oneIn(isDurable ? 6 : 2) || isSqlite,
       // Backups take snapshots, so the other runs have the long replays.
       hasVariedClients: random.oneIn(2),
-      startsEarlier: random.oneIn(isSqlite ? 2 : 6),
+      startsEarlier: random.oneIn(isSqlite || !isDurable ? 2 : 6),
       isImported: isSqlite && random.oneIn(3),
       ...(bundles && { bundles }),
     },

@@ -107,6 +107,12 @@ describe("a world of replicas", () => {
     await reach("kill,snapshot", scenario, ["failed commands kept", "failed commands undone"], true);
   });
 
+  it("undoes a failed command in memory only from the switch on, and then the writes of queries too", async () => {
+    const scenario = { isDurable: false, hasCarelessCaller: true, startsEarlier: true };
+    const probes = ["failed commands kept in memory", "failed commands undone in memory", "notice: stray-write"];
+    await reach("kill,snapshot,partition", scenario, probes, true);
+  });
+
   it.each([1, 2, 3])("aborts no item of the outbox when leaders hand over (seed %i)", async (seed) => {
     const [replicas, faults] = [{ isDurable: seed === 2, isApplication: true }, parseHostFaults("transfer")];
     const { detail, probes } = await runHostWorld({ seed, nodes: 3, thinking: 100, steps: 8000, faults, replicas });

@@ -1,6 +1,6 @@
 /** The operator upgrades metalraft itself, from a release that lacks the newest cluster version. */
 
-import { NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
 import type { LedgerHost } from "../host.js";
 import { mend } from "./resyncs.js";
 import { drift } from "./splits.js";
@@ -20,8 +20,9 @@ export async function upgradeLibrary(task: Task): Promise<void> {
   const [first, ...others] = task.joined.filter(({ isEarlier }) => isEarlier);
   if (first === undefined) return;
   task.report("deploy", "the members get a later release of metalraft");
-  // No two members agree, so none may be shut out.
-  const differing = others.length > 0 && random.oneIn(2) ? task.joined : [];
+  // No two members agree, so none may be shut out. A release with `PINNED` has chosen one of them already.
+  const mayDiffer = others.length > 0 && first.earlierVersion < ClusterVersion.PINNED;
+  const differing = mayDiffer && random.oneIn(2) ? task.joined : [];
   if (differing.length > 0) await drift(task, differing, (at) => at + 1, false);
   await install(first, false);
   // Only a member that still has the earlier release makes that safe.
