@@ -1,4 +1,4 @@
-/** The page of `init --login` under `npm run cluster`, with visitors who are hasty or unlucky. The tests run in order. */
+/** The page of `init --login` under `npm run cluster`, with hasty or unlucky visitors. The tests run in order. */
 
 import { chromium, type Page } from "playwright-core";
 import { expect, it } from "vitest";
