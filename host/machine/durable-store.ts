@@ -49,6 +49,7 @@ export interface Isolation<Store> {
   batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
   undoCommand(store: Store): void;
   pin(store: Store, pin: Pin): void;
+  followRules(store: Store, isExact: boolean, owner: StoreOwner<Store>): Promise<void> | undefined;
   read(store: Store, query: () => unknown): Promise<unknown>;
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
@@ -111,7 +112,7 @@ export function storeOf<Store>(
         return isStoreFailure(error);
       }
     },
-    isolation: isolationOf(first[ISOLATION], () => store.state),
+    isolation: isolationOf(first[ISOLATION], () => store.state, owner),
   };
   async function* readSnapshot(resume: () => void) {
     yield* await definition.snapshot(store.state, resume);
@@ -138,7 +139,7 @@ export function storeOf<Store>(
       definition = Reflect.get(machine, DEFINITION);
       store.state = await definition.open({ ...environment, isReopened: true });
       isOpen = true;
-      Object.assign(durability, { isolation: isolationOf(definition[ISOLATION], () => store.state) });
+      Object.assign(durability, { isolation: isolationOf(definition[ISOLATION], () => store.state, owner) });
     },
     close: async () => {
       if (!isOpen) return;
@@ -211,12 +212,17 @@ export async function initialColumnsOf<Store>(
   return columns;
 }
 
-function isolationOf<Store>(hooks: Isolation<Store> | undefined, current: () => Store): CommandIsolation | undefined {
+function isolationOf<Store>(
+  hooks: Isolation<Store> | undefined,
+  current: () => Store,
+  owner: StoreOwner<Store>,
+): CommandIsolation | undefined {
   if (hooks === undefined) return undefined;
   return {
     batch: (apply) => hooks.batch(current(), apply),
     undoCommand: () => hooks.undoCommand(current()),
     pin: (pin) => hooks.pin(current(), pin),
+    followRules: (isExact) => hooks.followRules(current(), isExact, owner),
     read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
     markMalformed: () => hooks.markMalformed(current()),

@@ -153,14 +153,15 @@ function checkStrict(definition: { readonly name: string; readonly strict?: unkn
 function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["strict"]): Digest | undefined {
   if (definition.digest !== undefined) return { method: "", read: definition.digest.bind(definition) };
   if (!(ISOLATION in definition)) return undefined;
-  const without = (except: readonly string[]): Digest => ({
-    method: `tables except ${JSON.stringify(except)}`,
-    read: (db) => digestTables(db as Queryable, except, false),
+  const except = sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]);
+  // Release 2.0.0 leaves the migrators' tables out of a strict machine's method, and only equal methods compare.
+  const method = `tables except ${JSON.stringify(strict?.except ?? except)}`;
+  const builtIn = (joinsZeros: boolean): Digest => ({
+    method,
+    isImplicit: strict === undefined,
+    read: (db) => digestTables(db as Queryable, except, joinsZeros),
   });
-  const digest = without(sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]));
-  if (strict === undefined) return { ...digest, isImplicit: true };
-  const beforePins = without(strict.except);
-  return { ...digest, method: beforePins.method, beforePins };
+  return { ...builtIn(true), beforeExact: builtIn(false) };
 }
 
 function sortedNames(tables: readonly string[]): string[] {

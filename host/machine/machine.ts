@@ -194,8 +194,8 @@ export interface Digest {
   readonly method: string;
   /** Whether the machine has asked for it neither with `digest` nor with `strict`. */
   readonly isImplicit?: boolean;
-  /** The digest below `ClusterVersion.PINNED`, if peers compute another one there under the same method. */
-  readonly beforePins?: Digest;
+  /** The digest below `ClusterVersion.EXACT`, where members of 2.0.0 compute another one under the same method. */
+  readonly beforeExact?: Digest;
   /** Reads the store's contents in a form that is equal on all members. See `DurableDefinition.digest`. */
   read(store: unknown, resume: () => void): unknown;
 }
@@ -221,8 +221,6 @@ export interface StoreNotice {
     | "migration-ambiguous"
     | "state-too-large"
     | "store-replaced"
-    | "stray-write"
-    | "unpinned-sql"
     | "vacuum-skipped";
   readonly message: string;
 }
@@ -296,6 +294,11 @@ export interface CommandIsolation {
   undoCommand(): void;
   /** Gives SQL the clock and the randomness of the running handler, until its transaction ends. */
   pin(pin: Pin): void;
+  /**
+   * Reopens the store if its connection cannot follow the rules of the next entries. Call it between two entries.
+   * @param isExact see `Pin.isExact`
+   */
+  followRules(isExact: boolean): Promise<void> | undefined;
   /** Runs a query, which cannot write. */
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */

@@ -17,6 +17,7 @@ export type ReplicaNoticeKind =
   | "bundle-refused"
   | "bundle-damaged"
   | "commands-withdrawn"
+  | "stray-write"
   | "programs-differ"
   | "sources-differ"
   | "previous-differs"

@@ -31,7 +31,8 @@ it("the guide's command with Kysely returns its row's id", async () => {
     ${snippet("embedding", "new Kysely")}
     const store = sqliteStore((file) => new Database(file));
     const migrations = ["CREATE TABLE jobs (body)"];
-    const replica = await startReplica(defineDurableMachine({ name: "jobs", ...store, migrations, commands: { push } }));
+    const jobs = defineDurableMachine({ name: "jobs", ...store, migrations, commands: { push } });
+    const replica = await startReplica(jobs);
     console.log(JSON.stringify(await Promise.all(["a", "b"].map((body) => replica.commands.push(body)))));
     await replica.stop();`;
   const printed = await run(projectWithPrograms(PACKAGES), process.execPath, ["--input-type=module", "-e", source]);

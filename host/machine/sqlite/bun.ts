@@ -19,8 +19,8 @@ export function hasOwnQuery(db: SqliteDatabase): boolean {
 }
 
 /**
- * Bun returns a function's whole result as an integer, so it must keep SQLite's own `julianday`. This makes that function
- * get the time from one that is overridden. It changes no definition in the schema, and no name of a column.
+ * Bun returns a function's whole result as an integer, so it must keep SQLite's own `julianday`. This gives that
+ * function the time from one that is overridden. It changes no definition in the schema, and no name of a column.
  */
 export function withPinnedJulianDays(db: Queryable, script: string): string {
   if (!("bun" in process.versions) || !/julianday/i.test(script)) return script;

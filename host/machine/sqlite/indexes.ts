@@ -76,7 +76,7 @@ async function hasAllRows(db: Queryable, index: Index): Promise<boolean> {
   return true;
 }
 
-/** Divides the rows that meet a condition into ranges of their primary key. Rows that tie are divided by the next column. */
+/** Divides the rows that meet a condition into ranges of their primary key. The next column divides rows that tie. */
 function* rangesOf(
   db: Queryable,
   rows: string,

@@ -21,8 +21,8 @@ const PAGES = `SELECT name, pagetype,
   FROM dbstat`;
 
 /**
- * Checks a database for damage. It must not change meanwhile. Rejects with an error of the kind that SQLite throws for a
- * malformed database.
+ * Checks a database for damage. It must not change meanwhile. Rejects with an error of the kind that SQLite throws for
+ * a malformed database.
  */
 export async function checkStructure(db: SqliteDatabase): Promise<void> {
   if (isSmall(db)) return runCheck(db, "integrity_check(1)");

@@ -30,7 +30,8 @@ export function statisticsNotice(script: string, isOnlyPrepared: boolean): Store
   return {
     kind: "local-statistics",
     message:
-      `${has(OPTIMIZE) ? "PRAGMA optimize" : "ANALYZE"} in the function of sqliteStore gives each member other statistics, ` +
-      "so the same statement may use other indexes and write different rows. Remove it, and run ANALYZE in a command",
+      `${has(OPTIMIZE) ? "PRAGMA optimize" : "ANALYZE"} in the function of sqliteStore gives each member other ` +
+      "statistics, so the same statement may use other indexes and write different rows. " +
+      "Remove it, and run ANALYZE in a command",
   };
 }

@@ -81,6 +81,14 @@ export function sqliteStore<Database extends SqliteDatabase>(
     release = `SQLite ${selectValue(file.writer.raw, "SELECT sqlite_version()")}`;
     return file.writer.db;
   };
+  const reopen = async (db: Database, owner: StoreOwner<Database>) => {
+    const { environment, file } = opened.get(db) as Opened<Database>;
+    // The end of a batch commits the entries that share a transaction.
+    await file.transactions.batch(async () => undefined);
+    await owner.abandonReads();
+    await file.close();
+    owner.use(await openFile(file.path, environment, false));
+  };
   const store: SqliteStore<Database> & { [ISOLATION]: Isolation<Database> } = {
     // It takes a copy of the environment, because `close` changes it.
     async open({ ...environment }) {
@@ -139,6 +147,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       batch: (db, apply) => fileOf(db).transactions.batch(apply),
       undoCommand: (db) => fileOf(db).transactions.undoCommand(),
       pin: (db, pin) => fileOf(db).writer.pinned?.begin(pin),
+      followRules: (db, isExact, owner) =>
+        isExact && fileOf(db).writer.pinned?.overrides.roundsJulianDays ? reopen(db, owner) : undefined,
       read: (db, query) => fileOf(db).writer.read(query),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,

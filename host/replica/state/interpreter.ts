@@ -337,6 +337,8 @@ export class Interpreter {
   async #applyIsolated(bytes: Uint8Array, index: number, durability: Durability): Promise<void> {
     await this.#interpret(bytes, index);
     if (this.#isolatedIndex !== index && !this.hasFirstState) await durability.transaction(index, () => undefined);
+    const reopening = durability.isolation?.followRules(this.versions.isExact);
+    if (reopening !== undefined) await reopening;
   }
 
   #transactionKind(kind: TransactionKind): TransactionKind {

@@ -327,8 +327,12 @@ export class Versions {
 
   /** How all members read their states for a comparison, at this point of the log. */
   get digest(): Digest | undefined {
-    const { digest } = this.#machine;
-    return this.clusterVersion < ClusterVersion.PINNED ? (digest?.beforePins ?? digest) : digest;
+    return this.digestOf(this.#machine);
+  }
+
+  /** Like {@link digest}, for a machine that need not be active. */
+  digestOf({ digest }: Pick<Machine, "digest">): Digest | undefined {
+    return this.clusterVersion < ClusterVersion.EXACT ? (digest?.beforeExact ?? digest) : digest;
   }
 
   /** Names how states are compared (`ComparisonPolicy.method`). Code that stands in for another version has its own. */

@@ -1,7 +1,7 @@
 // @ts-nocheck: its packages are installed only for the test.
 /**
- * Runs the same statements through a replica and through plain SQLite, by each way and with each option of a driver, and
- * compares values, types, errors and query plans. The arguments are the driver, the first seed and the number of seeds.
+ * Runs the same statements through a replica and through plain SQLite, by each way and with each option of a driver,
+ * and compares values, types, errors and query plans. The arguments are the driver, the first seed and a count.
  */
 
 import assert from "node:assert/strict";
@@ -106,8 +106,10 @@ const DRIVERS = {
 const { open, options: OPTIONS, ways: listWays } = DRIVERS[name];
 const WAYS = listWays();
 
-const SCHEMA = `CREATE TABLE sales (id INTEGER PRIMARY KEY, day, cents REAL CHECK (cents IS NOT 13), month AS (strftime('%m', day)));
-  CREATE INDEX by_day ON sales (day); CREATE INDEX by_date ON sales (date(day)); CREATE INDEX by_julian ON sales (julianday(day));
+const SCHEMA = `CREATE TABLE sales (
+    id INTEGER PRIMARY KEY, day, cents REAL CHECK (cents IS NOT 13), month AS (strftime('%m', day)));
+  CREATE INDEX by_day ON sales (day); CREATE INDEX by_date ON sales (date(day));
+  CREATE INDEX by_julian ON sales (julianday(day));
   CREATE VIEW daily AS SELECT day, sum(cents) AS cents FROM sales GROUP BY day;
   CREATE TABLE names (name UNIQUE, made DEFAULT CURRENT_TIMESTAMP CHECK (made <= CURRENT_TIMESTAMP));
   INSERT INTO names (name) VALUES ('ada'); CREATE TABLE counts (n INTEGER PRIMARY KEY)`;
@@ -136,6 +138,7 @@ const MODIFIERS = [
   "floor",
   "nonsense",
 ];
+const KEYS = ["day", "date(day)", "julianday(day)"];
 const FORMATS = ["%Y-%m", "%s", "%J", "%f", "%w %j", "%"];
 const CLOCKS = [
   "CURRENT_DATE",
@@ -174,11 +177,7 @@ function drawStatement(pick, bindsValues) {
     [false, () => `SELECT v, typeof(v) AS type FROM (SELECT ${call()} AS v)`],
     [false, () => `SELECT ${call()} AS one, ${call()} AS other`],
     [false, () => `SELECT id, month, julianday(day) / 2 FROM sales WHERE date(day) >= ${call()} ORDER BY id`],
-    [
-      false,
-      () =>
-        `EXPLAIN QUERY PLAN SELECT * FROM ${pick(["daily", "sales"])} WHERE ${pick(["day", "date(day)", "julianday(day)"])} = ${clock()}`,
-    ],
+    [false, () => `EXPLAIN QUERY PLAN SELECT * FROM ${pick(["daily", "sales"])} WHERE ${pick(KEYS)} = ${clock()}`],
     [true, () => `INSERT INTO sales (day, cents) VALUES (${value(TIMES)}, ${value([1, 2.5, 13])})`],
     [true, () => `INSERT INTO sales (day) VALUES (${value(["now", "subsec", "2027-03-01"])})`],
     [

@@ -1,7 +1,7 @@
 /**
- * Refuses the statements that would read the clock or randomness through a function that is not overridden. The texts of
- * the statement and of the schema say which calls are suspect. The statement's bytecode says which of them it has, so a
- * default, a view or a trigger counts only for the statements that use it.
+ * Refuses the statements that would read the clock or randomness through a function that is not overridden. The texts
+ * of the statement and of the schema say which calls are suspect. The statement's bytecode says which of them it has,
+ * so a default, a view or a trigger counts only for the statements that use it.
  */
 
 import { misuseError } from "../../engine-errors.js";
