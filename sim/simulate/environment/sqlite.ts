@@ -5,8 +5,10 @@
 
 import { randomFillSync } from "node:crypto";
 import type { Pin } from "../../../host/machine/pin.js";
+import { selectRows } from "../../../host/machine/sqlite/driver.js";
 import { Overrides, type Surroundings } from "../../../host/machine/sqlite/functions/overrides.js";
 import { PinnedSql } from "../../../host/machine/sqlite/functions/pinned-sql.js";
+import { quoteName } from "../../../host/machine/sqlite/sql-text.js";
 import { zoneOf } from "./dates.js";
 import { currentEnvironment, type Environment } from "./environment.js";
 import { withTieBreaker } from "./sql-ties.js";
@@ -101,8 +103,10 @@ export function setRowOrder(db: Connection, environment: Environment): (() => vo
 
 /** The rows of the user's tables, each table sorted by all its columns. */
 export function dumpTables(db: Connection): Record<string, unknown> {
-  const tables = db.prepare(
-    `SELECT name, ncol FROM pragma_table_list WHERE schema = 'main' AND type = 'table'
+  const tables = selectRows<{ name: string; ncol: number }>(
+    db,
+    ["name", "ncol"],
+    `pragma_table_list WHERE schema = 'main' AND type = 'table'
      AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'metalraft_*'`,
   );
   const plain = (row: object) =>
@@ -110,9 +114,9 @@ export function dumpTables(db: Connection): Record<string, unknown> {
       Object.entries(row).map(([column, value]) => [column, Buffer.isBuffer(value) ? new Uint8Array(value) : value]),
     );
   return Object.fromEntries(
-    tables.all().map(({ name, ncol }) => {
-      const columns = Array.from({ length: Number(ncol) }, (_, at) => at + 1);
-      const rows = db.prepare(`SELECT * FROM "${String(name).replaceAll('"', '""')}" ORDER BY ${columns}`);
+    tables.map(({ name, ncol }) => {
+      const columns = Array.from({ length: ncol }, (_, at) => at + 1);
+      const rows = db.prepare(`SELECT * FROM ${quoteName(name)} ORDER BY ${columns}`);
       return [name, allRows(rows).map(plain)];
     }),
   );
