@@ -10,7 +10,8 @@ import { checkIdempotencyKey, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces, PIECE_BYTES } from "./pieces.js";
 import { refused } from "./responses.js";
-import { type Admission, readResponse, responseNotKept, writeResponse } from "./session-table.js";
+import { readResponse, writeResponse } from "./saved-sessions.js";
+import { type Admission, responseNotKept } from "./session-table.js";
 
 /** Bytes stored of the command's sha256: enough that two different commands never look the same. */
 const FINGERPRINT_BYTES = 16;

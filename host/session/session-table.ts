@@ -4,10 +4,10 @@
  * first.
  */
 
-import { type FieldReader, FieldWriter } from "../base/bytes.js";
+import type { FieldReader } from "../base/bytes.js";
 import type { SessionLimits } from "./limits.js";
-import { inPieces } from "./pieces.js";
 import { type Refused, refused } from "./responses.js";
+import { readSessions, writeSessions } from "./saved-sessions.js";
 
 interface Session {
   readonly id: number;
@@ -80,9 +80,9 @@ export class SessionTable {
     return this.#sessions.delete(id) ? undefined : unknownSession(id);
   }
 
-  /** The stored responses of a session, by sequence number, valid until its next use; undefined if there is no such session. It does not count as a use. */
-  responsesOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
-    return this.#sessions.get(id)?.responses;
+  /** Whether a session exists. Asking does not count as a use. */
+  has(id: number): boolean {
+    return this.#sessions.has(id);
   }
 
   /** Decides what to do with a command. */
@@ -118,29 +118,16 @@ export class SessionTable {
 
   /** The sessions as they are now, for `read`, in pieces that can be made later. */
   pieces(): Iterable<Uint8Array> {
-    const all = Array.from(this.#sessions.values(), (session) => ({ ...session, responses: [...session.responses] }));
-    return inPieces(() => new FieldWriter(), all, writeSession);
+    return writeSessions(
+      Array.from(this.#sessions.values(), (each) => ({ ...each, responses: new Map(each.responses) })),
+    );
   }
 
   /** Reads the output of `pieces` into an empty table. */
   read(reader: FieldReader, now: number): void {
-    const count = reader.u32();
-    for (let number = 0, last = 0; number < count && reader.fault === undefined; number++) {
-      const session: Session = {
-        id: reader.u64(),
-        used: reader.u64(),
-        lowest: reader.u64(),
-        responses: new Map(),
-        renewedAt: 1,
-        bytes: 0,
-      };
-      if (session.lowest < 1) reader.fail(`session ${session.id} counts from 0`);
-      if (this.#sessions.has(session.id)) reader.fail(`session ${session.id} occurs twice`);
-      if (session.used < last || session.used > now) reader.fail(`session ${session.id} is not in the order of use`);
-      const responses = reader.u32();
-      for (let read = 0; read < responses && reader.fault === undefined; read++) readInto(session, reader);
-      this.#sessions.set(session.id, session);
-      last = session.used;
+    for (const saved of readSessions(reader, now)) {
+      const bytes = [...saved.responses.values()].reduce((sum, response) => sum + (response?.length ?? 0), 0);
+      this.#sessions.set(saved.id, { ...saved, responses: new Map(saved.responses), renewedAt: 1, bytes });
     }
   }
 
@@ -189,44 +176,6 @@ function acknowledge(session: Session, lowest: number): void {
 function discard(session: Session, sequence: number): void {
   session.bytes -= session.responses.get(sequence)?.length ?? 0;
   session.responses.delete(sequence);
-}
-
-/** A session that no longer changes. */
-type FrozenSession = Readonly<Omit<Session, "responses">> & {
-  readonly responses: readonly [number, Uint8Array | null][];
-};
-
-function writeSession(writer: FieldWriter, { responses, id, lowest, used }: FrozenSession): void {
-  writer.u64(id);
-  writer.u64(used);
-  writer.u64(lowest);
-  writer.u32(responses.length);
-  for (const [sequence, response] of responses) {
-    writer.u64(sequence);
-    writeResponse(writer, response);
-  }
-}
-
-function readInto(session: Session, reader: FieldReader): void {
-  const sequence = reader.u64();
-  if (sequence < session.lowest || session.responses.has(sequence)) {
-    reader.fail(`session ${session.id} has an impossible answer to sequence ${sequence}`);
-  }
-  const response = readResponse(reader);
-  session.responses.set(sequence, response);
-  session.bytes += response?.length ?? 0;
-}
-
-/** Writes whether a response was kept, and then the response. */
-export function writeResponse(writer: FieldWriter, response: Uint8Array | null): void {
-  writer.u8(response === null ? 0 : 1);
-  if (response !== null) writer.value(response);
-}
-
-export function readResponse(reader: FieldReader): Uint8Array | null {
-  const kept = reader.u8();
-  if (kept > 1) reader.fail("an answer is marked neither as stored nor as missing");
-  return kept === 1 ? reader.value() : null;
 }
 
 export function responseNotKept(): Refused {

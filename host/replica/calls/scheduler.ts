@@ -276,7 +276,7 @@ export class Scheduler {
   }
 
   get #hasSession(): boolean {
-    return this.#options.interpreter.responsesOf(this.#session) !== undefined;
+    return this.#options.interpreter.sessionOf(this.#session) !== undefined;
   }
 
   async #register(): Promise<void> {
@@ -292,7 +292,7 @@ export class Scheduler {
     setSession(entry, this.#session, sequence, sequence);
     await forwarding.propose(entry, now);
     await queue.drained();
-    const response = interpreter.responsesOf(this.#session)?.get(sequence);
+    const response = interpreter.sessionOf(this.#session)?.get(sequence);
     return response ? decodeOutcome(response) : undefined;
   }
 

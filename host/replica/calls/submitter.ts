@@ -14,10 +14,10 @@ import { encodeData } from "../../machine/codec.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import type { SessionTable } from "../../session/session-table.js";
 import { EntryKind, encodeEntry, kindOfEntry, setSession } from "../state/entry.js";
-import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
+import type { SessionClient } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
+import { type ReplicaSessions, SESSION_WINDOW } from "../state/replica-sessions.js";
 import type { Versions } from "../state/versions.js";
 import { ENTRY_OVERHEAD, type Forwarding, REQUEST_OVERHEAD } from "./forwarding.js";
 import { type Admission, type CallLimits, type CallOptions, NotAppliedError } from "./limits.js";
@@ -216,16 +216,16 @@ export class Submitter implements SessionClient {
     if (failure !== undefined) for (const pending of this.#parked) this.#refuse(pending, failure);
   }
 
-  restored(sessions: SessionTable): void {
-    const responses = sessions.responsesOf(this.session);
+  restored(sessions: ReplicaSessions): void {
+    const session = sessions.find(this.session);
     for (const pending of this.#queued()) {
-      const response = responses === undefined ? null : responses.get(pending.sequence);
+      const response = session === undefined ? null : session.get(pending.sequence);
       if (!pending.isSent || response === undefined) continue;
       const lost = `command "${pending.name}" may have taken effect, but the snapshot that this member received lacks its result`;
       this.#settle(pending, response === null ? { error: new OutcomeUnknownError(lost) } : decodeOutcome(response));
     }
     // Also if the snapshot covers the entry that opens the session.
-    if (responses === undefined) this.#dropSession();
+    if (session === undefined) this.#dropSession();
     this.activated();
   }
 

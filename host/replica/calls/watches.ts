@@ -22,7 +22,7 @@ import { type CallTags, tagsOf } from "../../machine/tags.js";
 import type { Notices } from "../notices.js";
 import type { Entry } from "../state/entry.js";
 import type { ChangeListener } from "../state/interpreter.js";
-import { decodeOutcome } from "../state/outcome.js";
+import { decodeOutcome, type KeptResponse } from "../state/outcome.js";
 import { type CallerOption, checkSignal } from "./limits.js";
 import { interruptible } from "./live/interruptible.js";
 import { LagMonitor } from "./live/lag-monitor.js";
@@ -120,7 +120,7 @@ export class Watches implements ChangeListener {
     }
   }
 
-  applied({ body, caller, name }: Entry, response: Uint8Array): void {
+  applied({ body, caller, name }: Entry, response: KeptResponse): void {
     if (!this.#freshByTag.isEmpty) this.#invalidate(this.#tagsOf({ name, input: body, caller }, response));
     if (caller === undefined || this.#byCaller.isEmpty) return;
     for (const subscription of this.#byCaller.take([callerKeyOf(caller)])) {
@@ -241,8 +241,8 @@ export class Watches implements ChangeListener {
     if (subscription.state !== "ended") this.#markStale(subscription);
   }
 
-  /** The tags of a call. `response` is its encoded outcome, if the call is a command. */
-  #tagsOf({ caller, input, name }: EncodedQuery, response?: Uint8Array): CallTags {
+  /** The tags of a call. `response` is its outcome, if the call is a command. */
+  #tagsOf({ caller, input, name }: EncodedQuery, response?: KeptResponse): CallTags {
     const { handlers, interpreter } = this.options;
     const { isAtomic, machine: code } = interpreter.versions;
     if (code.tags === undefined) return "everything";

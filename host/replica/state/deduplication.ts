@@ -25,7 +25,7 @@ import { type Admission, SessionTable } from "../../session/session-table.js";
 import { bindResponse, fingerprintOf, unbindResponse } from "./callers.js";
 import { ClusterVersion } from "./cluster-version.js";
 import { type Entry, EntryKind } from "./entry.js";
-import { encodeRejection, encodeResult } from "./outcome.js";
+import { encodeRejection, encodeResponse } from "./outcome.js";
 
 /** How long idempotency keys are kept, and how much memory they may take. */
 export interface KeySettings {
@@ -178,7 +178,7 @@ export class Deduplication {
     if (entry.kind === EntryKind.CLIENT_SESSION) {
       this.#clients.expire(now);
       this.openSessions(entry, now);
-      return { response: encodeResult("", session) };
+      return { response: encodeResponse({ result: session }) };
     }
     const admission = this.#clients.admit(session, body.u64(), body.u64(), now);
     this.#clients.dropResponses(MAX_CLIENT_BYTES);
@@ -196,7 +196,7 @@ export class Deduplication {
   /** Opens those sessions of a CLIENT_SESSION entry that are not open. */
   openSessions(entry: Entry, time: number): void {
     for (const session of clientSessionsOf(entry))
-      if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, Math.floor(time));
+      if (!this.#clients.has(session)) this.#clients.register(session, Math.floor(time));
   }
 
   #decideByKey(entry: Entry, now: number, clusterVersion: number, isOff: boolean): Decision {

@@ -5,7 +5,7 @@ import { asyncError } from "../../machine/plain.js";
 import { isSqliteError, markIfFromInput } from "../../machine/store-errors.js";
 import { CommandSkippedError } from "../errors.js";
 import type { Entry } from "./entry.js";
-import { detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
+import { detachError, encodeError, type KeptResponse, type Outcome, responseOf } from "./outcome.js";
 import {
   ChangedOutcomeError,
   checksumOf,
@@ -20,9 +20,9 @@ import type { Versions } from "./versions.js";
 type Command = (state: unknown) => unknown;
 
 export interface Execution {
-  /** The command's outcome, encoded as a session stores it. */
-  readonly response: Uint8Array;
-  /** For a caller on this member: a result that needs no copy, or the error itself with its class and its stack. */
+  /** The command's outcome, as a session keeps it. */
+  readonly response: KeptResponse;
+  /** For a caller on this member: the error itself, with its class and its stack. */
   readonly own: Outcome | undefined;
   readonly checksum: number;
 }
@@ -189,9 +189,7 @@ function withChecksum({ own, response }: Execution, checksum: number): Execution
 }
 
 function returned(name: string, result: unknown, canUndo = false): Execution {
-  const outcome = { result };
-  const response = encodeResult(name, result, canUndo);
-  return { response, own: typeof result === "object" ? undefined : outcome, checksum: checksumOf(outcome) };
+  return { response: responseOf(name, result, canUndo), own: undefined, checksum: checksumOf({ result }) };
 }
 
 /** The execution of a command that has thrown. It rethrows a failure of this member's store. */

@@ -12,7 +12,7 @@
 
 import { FieldReader, FieldWriter } from "../../base/bytes.js";
 import { invariant } from "../../base/invariant.js";
-import { ByteReader, concat } from "../../machine/byte-stream.js";
+import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import {
   type CommandContext,
@@ -24,16 +24,15 @@ import {
 } from "../../machine/machine.js";
 import type { Origin } from "../../machine/pin.js";
 import type { Facts } from "../../member/directory/replica-record.js";
-import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
-import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { foundingError, NO_CODE } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion, SNAPSHOT_WITH_RULES } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
 import { type Execution, execute, executeInMemory, executeIsolated, skipped, transact } from "./execution.js";
-import { decodeOutcome, type Outcome } from "./outcome.js";
+import { decodeOutcome, encodeResponse, type KeptResponse, type Outcome } from "./outcome.js";
 import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
+import { type ReplicaSession, ReplicaSessions } from "./replica-sessions.js";
 import type { ResponseFiles } from "./response-files.js";
 import { type SkipRule, SkipRules } from "./skip-rules.js";
 import { Skips } from "./skips.js";
@@ -47,18 +46,6 @@ import {
   type VersionsOptions,
 } from "./versions.js";
 
-/** The most commands of one replica that may be in the log without an outcome. */
-export const SESSION_WINDOW = 4096;
-
-/** The limits of replicas' sessions, one for each run. They never expire, because the time of day can jump. */
-const LIMITS: SessionLimits = {
-  ...SESSION_LIMITS,
-  maxSessions: 64,
-  sessionLifetime: Number.POSITIVE_INFINITY,
-  maxResponses: SESSION_WINDOW,
-  maxSessionBytes: Number.POSITIVE_INFINITY,
-};
-
 /** This replica as the client of its own session, which the interpreter reports to. */
 export interface SessionClient {
   /** The id of the replica's session; 0 while it has none. */
@@ -70,7 +57,7 @@ export interface SessionClient {
   withdrawn(session: number, sequence: number): void;
   activated(): void;
   /** Called when a snapshot has replaced the sessions. */
-  restored(sessions: SessionTable): void;
+  restored(sessions: ReplicaSessions): void;
 }
 
 /** A listener for slow commands, and for commands' errors. */
@@ -83,8 +70,8 @@ export interface CommandMonitor {
 
 /** A listener for each change of the state, which it hears of before any query or caller can see it. */
 export interface ChangeListener {
-  /** Called when a command has run. `response` is its encoded outcome. */
-  applied(entry: Entry, response: Uint8Array): void;
+  /** Called when a command has run. */
+  applied(entry: Entry, response: KeptResponse): void;
   replaced(): void;
 }
 
@@ -165,7 +152,7 @@ export interface InterpreterOptions extends VersionsOptions {
 }
 
 /** A function that stores a command's response; null if that is not known. */
-type Keep = (response: Uint8Array | null) => void;
+type Keep = (response: KeptResponse | null) => void;
 
 /** The outcome of a command of this replica's own session, which has yet to be reported. */
 interface Completion {
@@ -237,7 +224,7 @@ export class Interpreter {
   #time = 0;
   /** While an activation runs, the release before it. */
   #formerRelease: MachineVersion | undefined;
-  #sessions = new SessionTable(LIMITS);
+  #sessions = new ReplicaSessions();
   /** The outcomes and callbacks that wait until the store has the changes. */
   readonly #notifications: (Completion | (() => void))[] = [];
 
@@ -395,8 +382,9 @@ export class Interpreter {
     return this.#finishedIndex >= index ? "finished" : "open";
   }
 
-  responsesOf(session: number): ReadonlyMap<number, Uint8Array | null> | undefined {
-    return this.#sessions.responsesOf(session);
+  /** A replica's session, with the responses that it has not acknowledged. */
+  sessionOf(id: number): Pick<ReplicaSession, "get" | "save"> | undefined {
+    return this.#sessions.find(id);
   }
 
   /** Reports the entries that were applied since the last call. */
@@ -433,7 +421,7 @@ export class Interpreter {
       time: this.#time,
       identity: this.identity,
       versions: this.versions.save(),
-      sessions: concat([...this.#sessions.pieces()]),
+      sessions: this.#sessions.save(),
       ...this.skips.save(this.index),
       ...(skipRules.length > 0 && { skipRules }),
       ...(secret !== undefined && { secret }),
@@ -483,9 +471,8 @@ export class Interpreter {
     const clusterVersion = format === SNAPSHOT_WITH_RULES ? ClusterVersion.BUNDLES : checkClusterVersion(format);
     if (head.index < this.index)
       throw new Error(`the snapshot ends at index ${head.index}, and this member has applied ${this.index} already`);
-    const sessions = new SessionTable(LIMITS);
     const reader = new FieldReader(head.sessions);
-    sessions.read(reader, head.time);
+    const sessions = ReplicaSessions.read(reader, head.time);
     if (reader.fault !== undefined) throw new Error(`the snapshot's sessions cannot be read: ${reader.fault}`);
     const deduplication = new Deduplication();
     const stream = new ByteReader(rest);
@@ -636,19 +623,21 @@ export class Interpreter {
   }
 
   #command(entry: Entry, index: number): MaybePromise<void> {
-    const admission = this.#sessions.admit(entry.session, entry.sequence, entry.lowest, this.#time);
-    if (admission.kind === "refused" && admission.code === "unknown session") this.#refuse(entry, "evicted");
-    if (admission.kind !== "new") return;
+    const session = this.#sessions.use(entry.session, this.#time);
+    if (session === undefined) return this.#refuse(entry, "evicted");
+    session.acknowledge(entry.lowest);
+    if (!session.admits(entry.sequence)) return;
+    const keep: Keep = (response) => session.keep(entry.sequence, response);
     if (entry.kind !== EntryKind.CLIENT_SESSION && !this.versions.hasCommand(entry.name)) {
       this.#refuse(entry, "withdrawn");
-      return admission.keep(null);
+      return keep(null);
     }
     // Also for an entry that the store holds already, because later commands and keys depend on it.
     if (this.rules.isGranted(index, entry.seedLow))
       this.rules.turnOff({ index, seed: entry.seedLow, command: entry.name, bundle: this.versions.bundle ?? NO_CODE });
-    if (entry.kind !== EntryKind.COMMAND) return this.#runOnce(entry, index, admission.keep);
-    if (index <= this.#storedIndex) return admission.keep(null);
-    return this.#run(entry, index, admission.keep);
+    if (entry.kind !== EntryKind.COMMAND) return this.#runOnce(entry, index, keep);
+    if (index <= this.#storedIndex) return keep(null);
+    return this.#run(entry, index, keep);
   }
 
   #refuse({ sequence, session }: Entry, reason: "evicted" | "withdrawn"): void {
@@ -668,10 +657,11 @@ export class Interpreter {
     }
     const keep: Keep = (response) => {
       keepInSession(response);
-      decision.keep(response);
+      decision.keep(response && encodeResponse(response));
     };
     if (index <= this.#storedIndex) return keep(this.responses?.find(index) ?? null);
-    return this.#run(decision.entry, index, keep, ({ response }) => this.responses?.append(index, response));
+    const append = ({ response }: Execution) => this.responses?.append(index, encodeResponse(response));
+    return this.#run(decision.entry, index, keep, append);
   }
 
   #isOff({ name }: Entry): boolean {
@@ -802,7 +792,7 @@ export class Interpreter {
     this.#notifications.push(() => listener(command.index, command));
   }
 
-  #describe(entry: Entry, index: number, response: Uint8Array): AppliedCommand {
+  #describe(entry: Entry, index: number, response: KeptResponse): AppliedCommand {
     const { name, sequence, session } = entry;
     const origin = this.#originOf(entry, index);
     return {

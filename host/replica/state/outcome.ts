@@ -55,20 +55,31 @@ export type Disclosure = "nothing" | "message" | "everything";
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
 /**
- * Encodes a command's result as its session stores it.
+ * An outcome as a session keeps it. A result that is no object cannot change, so it is encoded only if it is saved, and
+ * most are acknowledged before that.
+ */
+export type KeptResponse = Uint8Array | { readonly result: unknown };
+
+/**
+ * Checks a command's result, and makes its response.
  * @param canUndo whether the command is undone if this throws
- * @returns a view of a shared buffer: copy it to keep it for long
  * @throws {DataError} if the result is not plain data
  */
-export function encodeResult(command: string, result: unknown, canUndo = false): Uint8Array {
-  if (result === undefined) return NO_RESULT;
-  if (typeof result === "number") {
-    NUMBER_VIEW.setFloat64(0, result);
-    return results.copy(NUMBER);
-  }
+export function responseOf(command: string, result: unknown, canUndo = false): KeptResponse {
+  if (result === undefined || typeof result === "number") return { result };
   const effect = canUndo ? "was undone, because it" : "has taken effect, but";
   checkData(result, `command "${command}" ${effect} cannot return its result`, "result");
-  return results.copy(encodeTransient([RETURNED, result]));
+  return typeof result === "object" ? encodeResponse({ result }) : { result };
+}
+
+/** @returns a view of a shared buffer: copy it to keep it for long */
+export function encodeResponse(response: KeptResponse): Uint8Array {
+  if (ArrayBuffer.isView(response)) return response;
+  const { result } = response;
+  if (result === undefined) return NO_RESULT;
+  if (typeof result !== "number") return results.copy(encodeTransient([RETURNED, result]));
+  NUMBER_VIEW.setFloat64(0, result);
+  return results.copy(NUMBER);
 }
 
 /** Encodes a thrown value as an outcome. Of an Error, it keeps the name, the message and the plain fields. */
@@ -133,9 +144,9 @@ export function encodeRejection(name: Rejection, message: string): Uint8Array {
   return encodeData([REJECTED, name, message]);
 }
 
-export function decodeOutcome(bytes: Uint8Array): Outcome {
-  if (bytes === NO_RESULT) return { result: undefined };
-  const [status, value, message] = decodeData(bytes) as [number, unknown, string?];
+export function decodeOutcome(response: KeptResponse): Outcome {
+  if (!ArrayBuffer.isView(response)) return response;
+  const [status, value, message] = decodeData(response) as [number, unknown, string?];
   if (status === REJECTED) return { error: new REJECTIONS[value as Rejection](message) };
   if (status === RETURNED) return { result: value };
   if (status === THREW) return { error: value };

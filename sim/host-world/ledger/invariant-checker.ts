@@ -149,7 +149,8 @@ class Process {
     const { bundle, clusterVersion, version } = interpreter.versions;
     const { identity, time } = interpreter;
     const parts: Record<string, unknown> = { version, bundle, clusterVersion, time, identity };
-    for (const id of history.sessions) parts[`session ${id}`] = [...(interpreter.responsesOf(id)?.keys() ?? [])].join();
+    for (const id of history.sessions)
+      parts[`session ${id}`] = [...(interpreter.sessionOf(id)?.save().responses.keys() ?? [])].join();
     return parts;
   }
 }

@@ -245,9 +245,9 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "answers-not-in-the-snapshot",
     rule: "A snapshot holds the answers of each session.",
-    file: SESSION_TABLE,
-    text: "  session.responses.set(sequence, response);\n",
-    instead: "",
+    file: "host/session/saved-sessions.ts",
+    text: "responses.set(sequence, readResponse(reader));",
+    instead: "readResponse(reader);",
     tests: SESSION_TESTS,
   },
   {

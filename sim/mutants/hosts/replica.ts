@@ -315,8 +315,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-overtaken-command-runs-again",
     rule: "A sent command is not repeated in a new session if a snapshot lacks the old one.",
     file: "host/replica/calls/submitter.ts",
-    text: "responses === undefined ? null : responses.get(pending.sequence)",
-    instead: "responses?.get(pending.sequence)",
+    text: "session === undefined ? null : session.get(pending.sequence)",
+    instead: "session?.get(pending.sequence)",
     tests: ["tests/host/replica/calls/overtaken.test.ts"],
   },
   {

@@ -10,7 +10,7 @@ import {
   type StateStore,
 } from "../../../host/machine/machine.js";
 import { isSqliteError } from "../../../host/machine/store-errors.js";
-import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../../host/replica/state/outcome.js";
+import { decodeOutcome, encodeError, type Outcome, responseOf } from "../../../host/replica/state/outcome.js";
 import { type Arguments, type Call, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, NO_STATE_BEFORE, Step } from "../checks/conditions.js";
@@ -306,7 +306,7 @@ export class ObservedMachine {
   #copyOf(call: Call, outcome: Outcome): Outcome {
     if ("result" in outcome && ["boolean", "number", "string"].includes(typeof outcome.result)) return outcome;
     try {
-      return decodeOutcome("error" in outcome ? encodeError(outcome.error) : encodeResult(call.name, outcome.result));
+      return decodeOutcome("error" in outcome ? encodeError(outcome.error) : responseOf(call.name, outcome.result));
     } catch (error) {
       this.run.report(returnsNoData(call, error));
       return { result: undefined };

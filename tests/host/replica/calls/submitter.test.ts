@@ -3,7 +3,7 @@ import type { Admission } from "../../../../host/replica/calls/limits.js";
 import { Submitter } from "../../../../host/replica/calls/submitter.js";
 import { NEWEST_CLUSTER_VERSION } from "../../../../host/replica/state/cluster-version.js";
 import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
-import { SESSION_WINDOW } from "../../../../host/replica/state/interpreter.js";
+import { SESSION_WINDOW } from "../../../../host/replica/state/replica-sessions.js";
 
 const settle = () => new Promise(setImmediate);
 
@@ -57,7 +57,7 @@ it("sends only the unsent commands in a new session, if a snapshot lacks the old
   submit("sent");
   await settle();
   submit("unsent");
-  submitter.restored({ responsesOf: () => undefined } as never);
+  submitter.restored({ find: () => undefined } as never);
   expect(submitter.session).toBe(0);
   submitter.session = 8;
   await settle();
