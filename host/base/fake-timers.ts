@@ -55,11 +55,18 @@ export function checkTimers(names = TICK_TIMERS): Promise<unknown> | undefined {
 }
 
 function isUnknown(name: TimerName): boolean {
-  return globalThis[name] !== undefined && !running.has(globalThis[name]);
+  const timer = timerOf(name);
+  return timer !== undefined && !running.has(timer);
+}
+
+/** Every call of a replica passes here, and a global with a computed name is slow to read. */
+function timerOf(name: TimerName): Timer {
+  if (name === "queueMicrotask") return globalThis.queueMicrotask;
+  return name === "setImmediate" ? globalThis.setImmediate : globalThis.setTimeout;
 }
 
 function probe(name: TimerName): Promise<unknown> {
-  const timer: Timer = globalThis[name];
+  const timer = timerOf(name);
   const message =
     `a replica cannot run while fake timers hold back ${name}: call vi.useFakeTimers({ toFake: ["Date"] }), ` +
     'jest.useFakeTimers({ advanceTimers: true }) or mock.timers.enable({ apis: ["Date"] }) before it starts';

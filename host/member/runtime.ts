@@ -23,7 +23,7 @@ export interface MemberRuntime extends Runtime {
   checkTimers?(): Promise<unknown> | undefined;
 }
 
-const pool = new Uint32Array(512);
+const pool = new Uint32Array(4096);
 let unused = 0;
 
 /** Like `Math.random` with 32 bits, but unpredictable. A cluster's secret and the seeds of its entries come from it. */

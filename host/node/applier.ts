@@ -49,14 +49,14 @@ export class Applier<Result> {
 
   /** Whether the machine has yet to apply what the core counts as applied. */
   get isBehind(): boolean {
-    return this.#hasWork || this.#vacatedAt !== undefined;
+    return this.#hasWork() || this.#vacatedAt !== undefined;
   }
 
-  get #hasWork(): boolean {
+  #hasWork(): boolean {
     return this.#vacatedAt === undefined && (this.#current !== undefined || this.#waiting.length > 0);
   }
 
-  get #isCommandNext(): boolean {
+  #isCommandNext(): boolean {
     return this.#waiting[this.#next]?.command !== undefined;
   }
 
@@ -88,7 +88,7 @@ export class Applier<Result> {
     this.#waitingBytes += command.length;
     if (this.#waitingBytes <= MAX_WAITING_BYTES) return;
     // This ends between two commands, for the readers that it has passed.
-    while ((this.#waitingBytes > MAX_WAITING_BYTES || this.#current !== undefined) && this.#hasWork) this.#step();
+    while ((this.#waitingBytes > MAX_WAITING_BYTES || this.#current !== undefined) && this.#hasWork()) this.#step();
   }
 
   /** Runs something once the machine has applied all that the core has emitted so far. */
@@ -143,13 +143,13 @@ export class Applier<Result> {
     const { nextTick, onCaughtUp, onFailure, running, slicer } = this.#options;
     this.#continues = true;
     try {
-      while (this.#hasWork) {
+      while (this.#hasWork()) {
         if (!slicer.hasTime()) await slicer.next();
         if (!running()) return;
-        const isRead = this.#current === undefined && !this.#isCommandNext;
-        if (this.#hasWork) this.#step();
+        const isRead = this.#current === undefined && !this.#isCommandNext();
+        if (this.#hasWork()) this.#step();
         // The reader continues only after its `await`, and must not find half a command.
-        if (isRead && this.#isCommandNext) await nextTick();
+        if (isRead && this.#isCommandNext()) await nextTick();
       }
       onCaughtUp();
     } catch (error) {

@@ -143,7 +143,7 @@ export class Submitter implements SessionClient {
 
   /** Resolves when the pending commands are done, or after `ms` ms. */
   async drain(ms: number): Promise<void> {
-    if (this.#head === this.#end) return;
+    if (this.#head === this.#end()) return;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.runtime.after(ms, resolve);
       this.#onIdle = () => {
@@ -182,7 +182,7 @@ export class Submitter implements SessionClient {
     const pending = this.#slots[sequence - this.#base];
     if (pending === undefined) return;
     this.#settle(pending, outcome);
-    if (this.#cursor < this.#end) this.wake();
+    if (this.#cursor < this.#end()) this.wake();
   }
 
   evicted(session: number): void {
@@ -229,7 +229,7 @@ export class Submitter implements SessionClient {
     this.activated();
   }
 
-  get #end(): number {
+  #end(): number {
     return this.#base + this.#slots.length;
   }
 
@@ -238,7 +238,7 @@ export class Submitter implements SessionClient {
   }
 
   #enqueue(pending: Pending): void {
-    pending.sequence = this.#end;
+    pending.sequence = this.#end();
     this.#slots.push(pending);
     this.wake();
   }
@@ -259,9 +259,12 @@ export class Submitter implements SessionClient {
   }
 
   #send(): void {
-    invariant(this.#base <= this.#head && this.#head <= this.#end, "the head is within the slots");
-    invariant(this.#cursor <= Math.min(this.#end, this.#head + SESSION_WINDOW), "sent commands are within the window");
-    if (this.#head === this.#end) return;
+    invariant(this.#base <= this.#head && this.#head <= this.#end(), "the head is within the slots");
+    invariant(
+      this.#cursor <= Math.min(this.#end(), this.#head + SESSION_WINDOW),
+      "sent commands are within the window",
+    );
+    if (this.#head === this.#end()) return;
     const { forwarding, node, versions } = this.#options;
     const { id, leader, running, term } = node.status;
     if (!running || leader === 0 || versions.version === 0) return;
@@ -300,7 +303,7 @@ export class Submitter implements SessionClient {
   #nextBatch(maxBytes: number): Pending[] {
     const batch: Pending[] = [];
     let bytes = REQUEST_OVERHEAD;
-    const isInWindow = (sequence: number) => sequence < Math.min(this.#end, this.#head + SESSION_WINDOW);
+    const isInWindow = (sequence: number) => sequence < Math.min(this.#end(), this.#head + SESSION_WINDOW);
     for (let sequence = Math.max(this.#cursor, this.#head); isInWindow(sequence); sequence++) {
       const pending = this.#slots[sequence - this.#base] ?? this.#stragglers.get(sequence);
       if (pending === undefined) continue;
@@ -340,7 +343,7 @@ export class Submitter implements SessionClient {
     if (commands === undefined) this.#isRegistering = count > 0;
     else if (count > 0) this.#cursor = (commands[count - 1]?.sequence ?? 0) + 1;
     if (count === (commands?.length ?? 1)) {
-      if (commands === undefined || this.#cursor < this.#end) this.wake();
+      if (commands === undefined || this.#cursor < this.#end()) this.wake();
       return;
     }
     const pause = {};
@@ -378,13 +381,13 @@ export class Submitter implements SessionClient {
 
   #vacate({ sequence }: Pending): void {
     this.#slots[sequence - this.#base] = undefined;
-    while (this.#head < this.#end && this.#slots[this.#head - this.#base] === undefined)
+    while (this.#head < this.#end() && this.#slots[this.#head - this.#base] === undefined)
       this.#stragglers.delete(this.#head++);
     const dropped = this.#head - this.#base;
     if (dropped >= MIN_DROPPED_SLOTS && 2 * dropped >= this.#slots.length) {
       this.#slots = this.#slots.slice(dropped);
       this.#base = this.#head;
     }
-    if (this.#head === this.#end) this.#onIdle?.();
+    if (this.#head === this.#end()) this.#onIdle?.();
   }
 }
