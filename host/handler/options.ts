@@ -22,9 +22,9 @@ export type RequestedCall<Context = unknown> = {
 export type Authorize<Caller = unknown, Context = unknown> = (
   request: Request,
   call: RequestedCall<Context>,
-) => Verdict<Caller> | PromiseLike<Verdict<Caller>>;
+) => Authorization<Caller> | PromiseLike<Authorization<Caller>>;
 
-type Verdict<Caller> = Caller | boolean | "" | null | undefined;
+type Authorization<Caller> = Caller | boolean | "" | null | undefined;
 
 /** The options of `callHandler`: the calls that it serves, their path, and who may make them. */
 export interface CallHandlerOptions<Caller = unknown, Context = unknown> {

@@ -17,15 +17,15 @@
  */
 
 import { sleep, succeeds } from "../base/runtime.js";
-import { MemberRole } from "../core/abi.js";
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
 import { identitiesMatch } from "../transport/cluster-identity.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, type RequestContext, serve } from "./context.js";
-import { compareLists, type FirstList, firstListOf, missingMembersNotice } from "./first-list.js";
+import { compareLists, type FirstList, missingMembersNotice } from "./first-list.js";
 import type { MemberNotice } from "./notices.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
+import { HOST_OF_GROUPS, type RosterSubject, subjectOf } from "./roster-subject.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
 /** A peer that may lack peer requests counts as mute after this many without a response, in one election timeout. */
@@ -110,8 +110,7 @@ export class LostDataError extends Error {
 
 export class Roster {
   readonly #context: RosterContext;
-  /** The node whose log and members the roster compares; undefined for a host of groups. */
-  readonly #node: ClusterContext["node"] | undefined;
+  readonly #subject: RosterSubject;
   readonly #options: RosterOptions;
   readonly #admission: Admission;
   readonly #restore: RestoreGuard;
@@ -143,7 +142,7 @@ export class Roster {
   constructor(context: RosterContext, options: RosterOptions, admission: Admission) {
     const { node, signal } = context;
     this.#context = context;
-    this.#node = "status" in node ? node : undefined;
+    this.#subject = "status" in node ? subjectOf(node) : HOST_OF_GROUPS;
     this.#options = options;
     this.#admission = admission;
     this.#restore = new RestoreGuard(context, options.identity);
@@ -213,8 +212,7 @@ export class Roster {
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
     const silent = peers.filter((peer) => !this.isSettled(peer));
     const missing = this.#hasBegun ? [] : silent;
-    // One group of a host may have a majority, although all its peers together have none.
-    const holdsUpOthers = this.#node === undefined ? silent.length < peers.length : hasMajority;
+    const holdsUpOthers = this.#subject.holdsUpPeers({ bySome: silent.length < peers.length, byMajority: hasMajority });
     if ((hasMajority && missing.length === 0) || callers.some((peer) => this.isSettled(peer))) this.#admission.admit();
     else if (holdsUpOthers) this.#reportMissing(silent);
   }
@@ -288,7 +286,7 @@ export class Roster {
     this.#admission.refuse();
     if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
     const evidence = `member ${peer} knows this id with a different data directory`;
-    if (this.#node === undefined) throw new LostDataError(id, evidence, "change the members of each of its groups");
+    if (this.#subject.replaceHint !== undefined) throw new LostDataError(id, evidence, this.#subject.replaceHint);
     if (this.isRestoring)
       throw new LostDataError(id, evidence, `${REPLACE_HINT}, and without restore. ${REFUSED_RESTORE_HINT}`);
     const mayBeFirstStart = !this.#options.joins && this.#waitingPeers.has(peer);
@@ -309,39 +307,36 @@ export class Roster {
 
   async #noteLog(): Promise<void> {
     const { record } = this.#context;
-    const durable = this.#node?.status.durable ?? 0;
+    const durable = this.#subject.durableIndex();
     if (this.#log !== undefined && !record.facts.hasLog && durable > (record.facts.restoredIndex ?? 0))
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 
   async #describe(theirs: Storages, from: NodeId): Promise<Description> {
-    const node = this.#node;
     const { record, transport } = this.#context;
     const { hasIdentity, readmitsLearners } = this.#options;
-    if (readmitsLearners === true && node !== undefined) await this.#readmit(node, from, theirs[from]);
+    if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
     // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
     if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
     if (!this.#confirmed.has(from) && !this.#differing.has(from)) this.#wake.abort();
-    if (node === undefined) return { storages: this.#storages, hasBegun: transport.isOpen };
-    const { commit, lastIndex, running } = node.status;
-    const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
-    const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
+    const log = this.#subject.summarizeLog(from, hasIdentity());
+    if (log === undefined) return { storages: this.#storages, hasBegun: transport.isOpen };
+    const { firstList, lastIndex } = log;
+    const members = this.#announced ?? log.members;
     const minLeaderIndex = members?.includes(from) === true ? record.facts.minLeaderIndex : undefined;
     const identity = this.#restore.identity();
-    const firstList = running ? firstListOf(node) : undefined;
     const hasBegun = transport.isOpen && lastIndex >= (record.facts.minLeaderIndex ?? 0);
     return { storages: this.#storages, members, minLeaderIndex, identity, firstList, hasBegun };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
-  async #readmit(node: ClusterContext["node"], member: NodeId, storage: number | undefined): Promise<void> {
+  async #readmit(member: NodeId, storage: number | undefined): Promise<void> {
     const { record } = this.#context;
-    const isLearner = () => node.isLeader && (node.roles(member) & MemberRole.LEARNER) !== 0;
+    const isLearner = () => this.#subject.leadsLearner(member);
     if (storage === undefined || storage <= UNNAMED_STORAGE) return;
     if (!provesLoss(record.facts.storages[member], storage, true) || !isLearner()) return;
-    await node.catchUp();
-    if (node.status.changePending) throw new Error("a change of the members is pending");
+    await this.#subject.confirmMembers();
     if (isLearner()) await this.#merge({ [member]: -storage }, member);
   }
 
@@ -349,7 +344,7 @@ export class Roster {
   async #confirm(peer: NodeId): Promise<number | undefined> {
     const { id, record } = this.#context;
     if (this.#admission.isFounding()) return (await this.#request(peer, {}))?.storages[id];
-    if (!this.#options.joins && this.#node?.status.lastIndex === 0) {
+    if (!this.#options.joins && this.#subject.hasNoEntries()) {
       // A cluster that does not list this member must not store its id: it may join later, with another directory.
       const found = await this.#request(peer, {});
       const isAccepted = found && (await this.#isListedBy(peer, found)) && this.#hasListOf(peer, found);
@@ -388,7 +383,7 @@ export class Roster {
    */
   #hasListOf(peer: NodeId, { firstList, members }: Description): boolean {
     const { id } = this.#context;
-    const list = this.#node && firstListOf(this.#node);
+    const list = this.#subject.firstList();
     const message = compareLists({ id, list }, { id: peer, list: firstList }, this.#isNew);
     if (message === undefined) return true;
     if (this.#isNew && members !== undefined) {

@@ -124,7 +124,7 @@ export interface ComparisonPolicy {
    * Decides `RaftNode.isCorrupt`, for a caller that knows more than the comparison. It then hands over the lead itself.
    * @internal
    */
-  isCorrupt?(isOutlier: boolean): boolean;
+  isCorrupt?(byComparison: boolean): boolean;
   /**
    * Whether the node must give its snapshots to no peer, although it is not corrupt.
    * @internal

@@ -290,7 +290,7 @@ export class RaftNode<Result> {
   }
 
   /**
-   * The index of the last comparison of states that this node took part in, if it was an outlier there.
+   * The index of the last comparison of states that this node took part in, if a majority has outvoted it there.
    * @internal
    */
   get differedAt(): number | undefined {

@@ -163,7 +163,7 @@ export class ProgramGuards {
     const { interpreter, node, phases } = this.#context;
     const { bundles, missingNames, previous, resync, schema, stuck } = this;
     // A corrupt member whose repair has begun is "copying" instead.
-    const corruption = previous.isWrong ? previous.fault : resync.fault === undefined ? STATE_DIFFERS : undefined;
+    const corruption = previous.isCorrupt ? previous.fault : resync.fault === undefined ? STATE_DIFFERS : undefined;
     const reasons = {
       wrong: node.isCorrupt ? corruption : undefined,
       copying: previous.fault ?? resync.fault ?? this.earlierPrograms.fault ?? this.replacement.fault,
@@ -176,8 +176,8 @@ export class ProgramGuards {
   }
 
   /** Whether this member's state is known to be wrong. `RaftNode.isCorrupt` reports this, and the standing follows it. */
-  isCorrupt(isOutlier: boolean): boolean {
-    return (isOutlier && !this.resync.overrulesVerdict) || this.previous.isWrong || this.verdicts.isOutvoted;
+  isCorrupt(byComparison: boolean): boolean {
+    return (byComparison && !this.resync.overrulesVerdict) || this.previous.isCorrupt || this.verdicts.isOutvoted;
   }
 
   /** Whether this member's snapshots may be wrong: its state is being replaced, or has only won a tie-break. */
@@ -298,7 +298,7 @@ export class ProgramGuards {
       platform: platformOf(this.#context),
       resync: this.resync.order,
       hasResyncCopy: this.resync.hasCopy,
-      // Unlike `sendsState`, this lets the operator choose an outlier, or a member that is copying, as the source of a resync.
+      // Unlike `sendsState`, this lets the operator choose a corrupt member, or a member that is copying, as the source of a resync.
       canSendState:
         (this.previous.fault ?? this.stuck.fault) === undefined &&
         !interpreter.versions.isMigratedEarly &&

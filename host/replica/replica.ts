@@ -464,7 +464,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
         onResult: (differing, compared) => this.#guards.noteComparison(differing, compared),
-        isCorrupt: (isOutlier) => this.#guards.isCorrupt(isOutlier),
+        isCorrupt: (byComparison) => this.#guards.isCorrupt(byComparison),
         withholdsState: () => this.#guards.withholdsState,
         decisions: decisionsIn(this.#parts.record),
         parts: () => store.comparedParts,

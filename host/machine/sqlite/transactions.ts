@@ -28,7 +28,7 @@ export interface Step {
 }
 
 /** Whether entries may share a transaction, as of the last look at the schema. It holds until a counter changes. */
-interface Verdict {
+interface SharingCheck {
   readonly allowsSharing: boolean;
   readonly structuralCalls: number;
   readonly schemaVersion: number;
@@ -40,7 +40,7 @@ export class Transactions {
   #isSharing = false;
   /** Entries that have run, and are not committed. While there are any, a transaction must be open. */
   #uncommitted: Step[] = [];
-  #verdict: Verdict | undefined;
+  #sharingCheck: SharingCheck | undefined;
   #scope: TransactionScope | undefined;
 
   constructor(
@@ -98,7 +98,7 @@ export class Transactions {
       else this.#expectTransaction();
       this.#scope = new TransactionScope(connection, step.index, "command", () => this.#endEarly());
       await this.#scope.execute(step.apply);
-      if (this.#isSharing && this.#isVerdictCurrent() && !connection.hasSeenRollback) {
+      if (this.#isSharing && this.#isCheckCurrent() && !connection.hasSeenRollback) {
         this.#uncommitted.push(step);
         return;
       }
@@ -185,21 +185,21 @@ export class Transactions {
     const { connection } = this;
     if (!connection.isTrackedFromStart || connection.hasSeenRollback) return false;
     connection.closeIterators();
-    if (!this.#isVerdictCurrent()) {
-      this.#verdict = {
+    if (!this.#isCheckCurrent()) {
+      this.#sharingCheck = {
         allowsSharing: selectNumber(connection.raw, OBSTACLES) === 0,
         structuralCalls: connection.structuralCalls,
         schemaVersion: connection.readSchemaVersion(),
       };
     }
-    return this.#verdict?.allowsSharing === true;
+    return this.#sharingCheck?.allowsSharing === true;
   }
 
-  #isVerdictCurrent(): boolean {
+  #isCheckCurrent(): boolean {
     const { connection } = this;
     return (
-      this.#verdict?.structuralCalls === connection.structuralCalls &&
-      this.#verdict.schemaVersion === connection.readSchemaVersion()
+      this.#sharingCheck?.structuralCalls === connection.structuralCalls &&
+      this.#sharingCheck.schemaVersion === connection.readSchemaVersion()
     );
   }
 }

@@ -110,8 +110,8 @@ export class RepairCoordinator {
 
   /** Whether the node's state is known to be wrong. This is the only place that decides it. */
   get isCorrupt(): boolean {
-    const isOutlier = this.comparison?.isOutlier === true;
-    return this.#options.comparison?.isCorrupt?.(isOutlier) ?? isOutlier;
+    const byComparison = this.comparison?.isCorrupt === true;
+    return this.#options.comparison?.isCorrupt?.(byComparison) ?? byComparison;
   }
 
   /** Whether no peer may get this node's snapshots. A peer with a copy would count as a second opinion. */
@@ -217,7 +217,7 @@ export class RepairCoordinator {
     this.#stopping.abort();
     this.#cancelStep();
     for (const wake of this.#sleepers) wake();
-    this.comparison?.stop();
+    this.comparison?.hasher.giveUp();
   }
 
   #createLiveRepair(log: LogRepair): LiveRepair {

@@ -58,14 +58,14 @@ export interface RepairPlan {
   readonly head: EntryPosition;
 }
 
-export type Verdict =
+export type PlanResult =
   | { readonly kind: "repair"; readonly plan: RepairPlan; readonly hardState: HardState }
   /** The decision needs responses from the silent members, or needs those that are about to be repaired to run. */
   | { readonly kind: "wait"; readonly silent: readonly NodeId[]; readonly repairing?: readonly NodeId[] }
   /** Every voter has answered. These entries may have been committed, and have no usable copy. */
   | { readonly kind: "lost"; readonly entries: readonly IndexRange[] };
 
-export function planRepair(situation: Situation): Verdict {
+export function planRepair(situation: Situation): PlanResult {
   const { id, inventories, vote } = situation;
   const own = inventories.get(id) as Inventory;
   const all = [...inventories.values()];
@@ -77,7 +77,7 @@ export function planRepair(situation: Situation): Verdict {
   if (vote === undefined && !isEveryoneHeard) return { kind: "wait", silent };
   const term = vote === undefined ? Math.max(...all.map((inventory) => inventory.term)) : own.term;
   const logs = new Logs(id, inventories);
-  const repair = (plan: RepairPlan): Verdict => {
+  const repair = (plan: RepairPlan): PlanResult => {
     invariant(isGapless(plan), "a plan has every entry from its snapshot to its head");
     const next = Math.max(vote === undefined ? term + 1 : term, plan.head.term);
     return { kind: "repair", plan, hardState: { term: next, vote: next === own.term ? (vote ?? 0) : 0 } };

@@ -19,7 +19,7 @@ import type { NodeNotice } from "../options.js";
 import type { Snapshots } from "../snapshot/snapshots.js";
 import { contains, describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
-import { planRepair, type RepairPlan, type Verdict } from "./plan.js";
+import { type PlanResult, planRepair, type RepairPlan } from "./plan.js";
 import type { RepairClient } from "./protocol.js";
 import { Salvaged } from "./salvaged.js";
 
@@ -236,7 +236,7 @@ export class StartupRepair {
     notice("repaired", `the log is intact up to entry ${head.index}: it was written again ${how}`);
   }
 
-  #report(salvaged: Salvaged, verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
+  #report(salvaged: Salvaged, verdict: Exclude<PlanResult, { kind: "repair" }>, round: number): void {
     const { cause, isStandalone, peers, salvage } = this.#options;
     const hint = salvage.lossHint ?? "stop all members and run metalraft recover";
     const message =
@@ -271,7 +271,7 @@ function mayHidePeers({ log, own }: Salvaged, cause: DamageError): boolean {
   return own.mayHideConfiguration === true && !isUnrecorded;
 }
 
-function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {
+function describeWait({ repairing, silent }: Extract<PlanResult, { kind: "wait" }>): string {
   if (repairing !== undefined) return `the repair waits for that of node ${repairing.join(", ")}`;
   return `the repair needs an answer from ${silent.length === 0 ? "a member" : `node ${silent.join(", ")}`}`;
 }

@@ -2,27 +2,24 @@
  * Compares the members' states. Checksums cannot find a state that went wrong before it was written: by a bug, or in memory.
  *
  * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
- * sends the result to all. verdict.ts says which members are outliers, and serve no reads until they agree in a later round.
- * An outlier notes that on its disk, because its state usually survives a restart, and the leader may not know. Each
+ * sends the result to all. verdict.ts says which members are corrupt, and serve no reads until they agree in a later round.
+ * A corrupt member notes that on its disk, because its state usually survives a restart, and the leader may not know. Each
  * member also keeps the winners, and reports them with its digest.
  *
  * A board, or a member without a digest, leads no rounds. A member whose leader does not respond leads a round itself.
  */
 
-import { createSha256 } from "../../base/system.js";
-import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, Role } from "../../core/abi.js";
 import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import type { LogRepair } from "../../traits/repair.js";
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { NodeContext } from "../context.js";
 import type { ComparisonPolicy } from "../options.js";
-import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
 import { type Counts, RoundOrder } from "./round-order.js";
+import { StateHasher, type StateHasherOptions } from "./state-hasher.js";
 import {
   type Corruption,
   type Decision,
@@ -50,9 +47,6 @@ const TIMEOUT_MS = 3000;
 const MIN_BYTES_PER_MS = 4000;
 const BUSY_POLL_MS = 20;
 
-/** The state as of one moment, in pieces. If reading it fails, the node abstains from that round. */
-export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-
 type DigestListener = (digests: ReadonlyMap<NodeId, string>) => void;
 
 interface DigestRequest {
@@ -67,7 +61,7 @@ interface Digest {
   /** Empty if the member abstains. */
   readonly text: string;
   readonly counts?: Counts;
-  /** Whether the member is an outlier already. A leader that has restarted does not know that. */
+  /** Whether the member is corrupt already. A leader that has restarted does not know that. */
   readonly isOutlier?: boolean;
   readonly decision?: Decision | undefined;
   /** Whether the member can tell the hashes of its state's parts. */
@@ -92,17 +86,11 @@ type Request =
   | { readonly get: "parts"; readonly index: number }
   | Announcement;
 
-export interface StateComparisonOptions {
+export interface StateComparisonOptions extends StateHasherOptions {
   readonly policy?: ComparisonPolicy | undefined;
-  readonly context: NodeContext;
   readonly requests: PeerRequests;
-  readonly runtime: Runtime;
-  readonly slicer: TimeSlicer;
-  readonly state: () => State;
-  /** The record on disk that the node is an outlier. Without it, a restart forgets that. */
+  /** The record on disk that the node is corrupt. Without it, a restart forgets that. */
   readonly note: Pick<LogRepair, "isOutlier" | "setOutlier"> | undefined;
-  /** Whether the machine's state is exactly that after the core's last applied entry. */
-  readonly isSettled: () => boolean;
   /** The size of the newest snapshot. */
   readonly stateBytes: () => number;
   /** Transfers the lead to a member, or with 0 to any. It never rejects. */
@@ -115,48 +103,42 @@ export class StateComparison {
   differedAt: number | undefined;
   /** The winners of the last verdict that this node has heard of, in any run. */
   decision: Decision | undefined;
+  readonly hasher: StateHasher;
   readonly #options: StateComparisonOptions;
   readonly #order: RoundOrder;
-  /** The state includes the commands up to this index, at least in part. */
-  #begun = 0;
-  /** The digest that waits for its index. */
-  #wanted: { readonly index: number; settle(state?: State): void } | undefined;
   #announcement: Announcement | undefined;
   /** The index of the last round that has compared this node in this run. */
   #comparedAt = 0;
   /** The parts of this node's last digest. */
   #parts: { readonly index: number; readonly hashes: Parts | undefined } | undefined;
-  #isHashing = false;
-  #isBusy = false;
-  /** Whether the disk says that this node is an outlier, and whether that is being changed. */
-  #isNoted = false;
-  #isNoting = false;
+  /** One step or round runs at a time. */
+  #activity: "idle" | "stepping" | "comparing" = "idle";
+  /** The note on the disk that this node is corrupt. */
+  #note: "absent" | "present" | "changing" = "absent";
   /** Whether this node has had a result since it started. */
   #hasResult = false;
   #isRoundWanted = true;
   #lastRound = Number.NEGATIVE_INFINITY;
   /** The index of the last round that this node has led. */
   #lastIndex = 0;
-  /** The size of the state, and the ms that its last digest took. */
-  #bytes = 0;
-  #cost = 0;
 
   constructor(options: StateComparisonOptions) {
     this.#options = options;
+    this.hasher = new StateHasher(options);
     this.#order = new RoundOrder(`${options.context.id}/${options.context.core.plan.incarnation}`);
     options.requests.handle(RequestKind.DIGEST, (bytes, from) => this.#respond(decodeJson(bytes), from));
   }
 
-  get isOutlier(): boolean {
+  get isCorrupt(): boolean {
     return this.result.outliers.includes(this.#options.context.id);
   }
 
-  /** Loads the record of whether this node is an outlier. Call it once the storage is open. */
+  /** Loads the record of whether this node is corrupt. Call it once the storage is open. */
   load(): void {
     const { context, note, policy } = this.#options;
     this.decision = policy?.decisions?.load();
-    this.#isNoted = note?.isOutlier === true;
-    if (!this.#isNoted || this.isOutlier) return;
+    this.#note = note?.isOutlier === true ? "present" : "absent";
+    if (this.#note === "absent" || this.isCorrupt) return;
     this.result = { index: 0, outliers: [context.id], disputed: [] };
     const message = `the state of node ${context.id} differed from the others' before its start, so it serves no reads until it agrees`;
     context.notice({ kind: "corrupt", message: policy === undefined ? message : `${message}: ${policy.explain()}` });
@@ -174,69 +156,59 @@ export class StateComparison {
   /** Takes a peer's word for a tie-break that this node has missed. It then serves nothing until it is compared. */
   learn(decision: Decision): void {
     const { id } = this.#options.context;
-    if (this.isOutlier || decision.index <= this.#comparedAt || decision.winners?.includes(id) !== false) return;
+    if (this.isCorrupt || decision.index <= this.#comparedAt || decision.winners?.includes(id) !== false) return;
     if (decision.index <= (this.decision?.index ?? 0)) return;
     this.#isRoundWanted = true;
     this.#adopt({ ...decision, outliers: [id], disputed: [] });
   }
 
-  /** Call this before the machine applies the command at `index`, so that a waiting digest can read the state first. */
   applying(index: number): void {
-    if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#readState());
-    this.#begun = index;
+    this.hasher.applying(index);
   }
 
-  /** Call this when a snapshot replaces the state up to `index`. A waiting digest is given up. */
   covered(index: number): void {
-    this.#wanted?.settle();
-    this.#begun = index;
+    this.hasher.covered(index);
   }
 
-  /** Reads the state for a waiting digest once its index is applied. Call this after each flush. */
   settle(): void {
-    const { context, isSettled } = this.#options;
-    if (this.#wanted !== undefined && context.core.applied >= this.#wanted.index && isSettled())
-      this.#wanted.settle(this.#readState());
-  }
-
-  stop(): void {
-    this.#wanted?.settle();
+    this.hasher.settle();
   }
 
   /** Leads or follows a comparison when one is due. Call this about once a second. */
   async step(): Promise<void> {
     const { core } = this.#options.context;
     await this.#save();
-    if (this.#isBusy || core.leader === 0 || !this.#options.context.running) return;
-    this.#isBusy = true;
+    if (this.#activity !== "idle" || core.leader === 0 || !this.#options.context.running) return;
+    this.#activity = "stepping";
     try {
       if (core.role === Role.LEADER) await this.#lead();
       else if (core.applied === core.commit) await this.#follow();
     } finally {
-      this.#isBusy = false;
+      this.#activity = "idle";
     }
   }
 
   /** Leads a round that begins after this call. Resolves with whether all members have taken part. */
   async compareNow(onDigests?: DigestListener): Promise<boolean> {
     const { context, runtime } = this.#options;
-    while (this.#isBusy && context.running) await new Promise<void>((resolve) => runtime.after(BUSY_POLL_MS, resolve));
+    while (this.#activity !== "idle" && context.running)
+      await new Promise<void>((resolve) => runtime.after(BUSY_POLL_MS, resolve));
     if (!context.running) return false;
-    this.#isBusy = true;
+    this.#activity = "comparing";
     try {
       return await this.#round(onDigests);
     } finally {
-      this.#isBusy = false;
+      this.#activity = "idle";
     }
   }
 
   async #lead(): Promise<void> {
     const { context, handOver, policy } = this.#options;
     if (this.#isDue()) await this.#round();
-    // An outlier that has missed its verdict would serve until the next round.
+    // A corrupt member that has missed its verdict would serve until the next round.
     else if (this.#announcement !== undefined) this.#announce(this.#announcement, this.result.outliers);
     // Its responses to writes come from the wrong state. A replica picks its successor itself.
-    if (!this.isOutlier || context.core.role !== Role.LEADER || policy?.isCorrupt !== undefined) return;
+    if (!this.isCorrupt || context.core.role !== Role.LEADER || policy?.isCorrupt !== undefined) return;
     const isVoter = (id: NodeId) => (context.core.rolesOf(id) & MemberRole.VOTER) !== 0;
     await handOver(this.decision?.largestGroup?.find(isVoter) ?? 0);
   }
@@ -275,11 +247,11 @@ export class StateComparison {
 
   /** The shortest time between two rounds that the size of the state allows, in ms. */
   #pace(): number {
-    return Math.max(this.#size() / BYTES_PER_MS, this.#cost * IDLE_PER_COST);
+    return Math.max(this.#size() / BYTES_PER_MS, this.hasher.cost * IDLE_PER_COST);
   }
 
   #size(): number {
-    return Math.max(this.#bytes, this.#options.stateBytes());
+    return Math.max(this.hasher.bytes, this.#options.stateBytes());
   }
 
   #members(): readonly MemberInfo[] {
@@ -301,7 +273,7 @@ export class StateComparison {
     const request = {
       get: "digest",
       index: core.last,
-      timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.#cost),
+      timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.hasher.cost),
       ...(method !== "" && { method }),
     } as const;
     const counts = this.#order.countRound();
@@ -397,76 +369,28 @@ export class StateComparison {
   }
 
   async #countedDigest(request: DigestRequest): Promise<Digest> {
-    const text = await this.#digest(request);
+    const { index, method = "", timeout } = request;
+    const { policy } = this.#options;
+    const text = await (method === (policy?.method?.() ?? "") ? this.hasher.hashAt(index, timeout, method) : undefined);
     if (text === undefined) return { text: "" };
-    const { decision, isOutlier } = this;
-    const hashes = this.#options.policy?.parts?.();
-    this.#parts = { index: request.index, hashes };
+    const { decision, isCorrupt: isOutlier } = this;
+    const hashes = policy?.parts?.();
+    this.#parts = { index, hashes };
     return { text, counts: this.#order.countDigest(), isOutlier, decision, ...(hashes && { hasParts: true }) };
-  }
-
-  /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */
-  async #digest({ index, method = "", timeout }: DigestRequest): Promise<string | undefined> {
-    const { context, policy, runtime } = this.#options;
-    if (method !== (policy?.method?.() ?? "")) return undefined;
-    if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
-    this.#wanted?.settle();
-    return new Promise((resolve) => {
-      const settle = (found?: State) => {
-        cancel();
-        this.#wanted = undefined;
-        resolve(found && this.#hash(found, method));
-      };
-      const cancel = runtime.after(timeout, settle);
-      this.#wanted = { index, settle };
-      this.settle();
-    });
-  }
-
-  /** Takes the first piece during the call, because a generator may copy the state only then. */
-  async #hash(state: State, method: string): Promise<string | undefined> {
-    const { context, slicer } = this.#options;
-    this.#isHashing = true;
-    try {
-      const hash = createSha256();
-      let bytes = 0;
-      const begun = context.now();
-      for await (const piece of state) {
-        hash.update(piece);
-        bytes += piece.length;
-        if (!slicer.hasTime()) await slicer.next();
-        if (!context.running) return undefined;
-      }
-      this.#bytes = bytes;
-      this.#cost = context.now() - begun;
-      return method + hash.digest().join();
-    } catch {
-      return undefined;
-    } finally {
-      this.#isHashing = false;
-    }
-  }
-
-  #readState(): State | undefined {
-    try {
-      return this.#options.state();
-    } catch {
-      return undefined;
-    }
   }
 
   /** Brings the note on the disk up to date. If the disk fails, the next step tries again. */
   async #save(): Promise<void> {
-    const { isOutlier } = this;
-    if (this.#isNoted === isOutlier || this.#isNoting) return;
-    this.#isNoting = true;
+    const { isCorrupt } = this;
+    const [before, wanted] = [this.#note, isCorrupt ? "present" : "absent"] as const;
+    if (before === wanted || before === "changing") return;
+    this.#note = "changing";
     try {
-      await this.#options.note?.setOutlier(isOutlier);
-      this.#isNoted = isOutlier;
+      await this.#options.note?.setOutlier(isCorrupt);
+      this.#note = wanted;
     } catch (error) {
+      this.#note = before;
       if (!(error instanceof StorageError)) throw error;
-    } finally {
-      this.#isNoting = false;
     }
   }
 
@@ -482,11 +406,11 @@ export class StateComparison {
     if (!context.running) return;
     const { id } = context;
     const { disputed, index, largestGroup } = result;
-    // A leader that has restarted knows no outliers.
-    const remains = this.isOutlier && (!compared.includes(id) || disputed.includes(id));
+    // A leader that has restarted does not know who is corrupt.
+    const remains = this.isCorrupt && (!compared.includes(id) || disputed.includes(id));
     const outliers = sortedIds(result.outliers, remains ? [id] : []);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
-    const isCorrupt = outliers.length + disputed.length > 0;
+    const differs = outliers.length + disputed.length > 0;
     if (compared.includes(id)) {
       this.#comparedAt = index;
       this.differedAt = outliers.includes(id) && largestGroup === undefined ? index : undefined;
@@ -494,14 +418,14 @@ export class StateComparison {
     // A leader that has restarted may know no winners either, until it has compared.
     if (compared.length > 0 || result.winners !== undefined) this.#decide(decisionOf(result));
     this.#hasResult = true;
-    this.result = isCorrupt ? { ...result, outliers } : NO_CORRUPTION;
+    this.result = differs ? { ...result, outliers } : NO_CORRUPTION;
     policy?.onResult?.([...outliers, ...disputed], compared);
     if (!isNews) return;
     this.#save().catch((error: unknown) => context.fail(`node ${id} stopped while it checked its data`, error));
     const hint = policy?.explain() ?? (outliers.length > 0 ? "replace it" : undefined);
     const message = `${describeVerdict(this.result)}${hint ? `: ${hint}` : ""}`;
     context.notice(
-      isCorrupt ? { kind: "corrupt", message } : { kind: "states-agree", message: "the members' states agree again" },
+      differs ? { kind: "corrupt", message } : { kind: "states-agree", message: "the members' states agree again" },
     );
   }
 }

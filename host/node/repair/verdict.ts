@@ -2,12 +2,15 @@
  * Turns the digests of one comparison into a verdict on each member. The caller's {@link Rule} says how far it binds.
  *
  *   state      the member                                  serves   next
- *   equal      is not known to differ from one that serves yes      disputed, outlier
- *   disputed   differs, and the rule blames nobody         yes      equal, outlier
- *   outlier    differs from the group that has won         no       equal, only by a round in which its own group wins
+ *   equal      is not known to differ from one that serves yes      disputed, corrupt
+ *   disputed   differs, and the rule blames nobody         yes      equal, corrupt
+ *   corrupt    differs from the group that has won         no       equal, only by a round in which its own group wins
  *
  * A member that takes no part in a round keeps its state. The exception is a *tie-break*, a verdict that no majority
- * has decided: all members but its winners are outliers, because an absent one may have any state.
+ * has decided: all members but its winners are corrupt, because an absent one may have any state.
+ *
+ * "Corrupt" is the word for such a member everywhere. Only published names differ: the list `outliers`, the note
+ * `LogRepair.isOutlier`, and a replica's standing "wrong". States "differ" before it is known which one is corrupt.
  */
 
 import { invariant } from "../../base/invariant.js";
@@ -118,7 +121,7 @@ function chooseWinners(
   const earlier = serving.filter((id) => before.winners?.includes(id));
   const wasTieBreak = isTieBreak(before) && earlier.length > 0;
   const firstWith = (ids: readonly NodeId[]) => groups.find((group) => group.some((id) => ids.includes(id)));
-  // An absent member may be serving, so outliers get another chance only if there is nobody else.
+  // An absent member may be serving, so corrupt ones get another chance only if there is nobody else.
   const challengers = wasTieBreak ? [] : serving.length === 0 && !members.some(isAbsent) ? members : serving;
   const group = majority ?? firstWith(earlier) ?? firstWith(challengers) ?? [];
   const losers = compared.filter((id) => !group.includes(id));

@@ -62,7 +62,7 @@ export class PreviousGuard {
     if (record.facts.wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(record.facts.wrongUpTo);
   }
 
-  get isWrong(): boolean {
+  get isCorrupt(): boolean {
     return this.#state === "wrong";
   }
 

@@ -23,6 +23,7 @@ import { sleep, succeeds } from "../../base/runtime.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
+import { ComparisonAttempts } from "../cluster/comparison-attempts.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import {
@@ -39,9 +40,6 @@ import type { ReplicaParts } from "../parts.js";
 import { RIGHTS } from "../standing.js";
 import type { EditDetector } from "./edit-detector.js";
 import { disagreeOnRule } from "./skip-disputes.js";
-
-/** The most attempts to compare the source's state with the others' before a resync. */
-const MAX_ROUNDS = 3;
 
 export interface ResyncRequest {
   readonly from: NodeId;
@@ -272,8 +270,9 @@ export class Resync implements PeerSubscriber {
     const { electionTimeout, node, queue, runtime, signal } = this.context;
     const responds = await Promise.race([queue.drained().then(() => true), sleep(runtime, electionTimeout, signal)]);
     let digests: ReadonlyMap<NodeId, string> = new Map();
-    for (let round = 0; round < MAX_ROUNDS && responds === true && node.isLeader && !digests.has(from); round++)
-      await node.compareStates((found) => (digests = found));
+    const attempts = new ComparisonAttempts(node);
+    while (responds === true && node.isLeader && !digests.has(from) && attempts.isDue("a resync"))
+      await attempts.run((found) => (digests = found));
     return digests;
   }
 

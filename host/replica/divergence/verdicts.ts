@@ -18,18 +18,15 @@
 
 import type { Rule } from "../../node/repair/verdict.js";
 import type { NodeId } from "../../traits/transport.js";
+import { ComparisonAttempts } from "../cluster/comparison-attempts.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isResyncPending, nameMembers, type ProgramContext } from "../context.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 import type { EditDetector } from "./edit-detector.js";
 
-/** The most comparisons for one reason. A member that is down, or has `compare: "never"`, must not keep them going. */
-const MAX_ROUNDS = 3;
-
 export class Verdicts implements PeerSubscriber {
-  /** The leader's latest reason for a comparison, and the attempts that are left for it. */
-  #due = { reason: "", rounds: 0 };
+  readonly #attempts: ComparisonAttempts;
   #isComparing = false;
 
   constructor(
@@ -38,7 +35,9 @@ export class Verdicts implements PeerSubscriber {
     private readonly edits: EditDetector,
     /** False with `compare: "never"`. */
     private readonly compares: boolean,
-  ) {}
+  ) {
+    this.#attempts = new ComparisonAttempts(context.node);
+  }
 
   get isProven(): boolean {
     return this.context.record.facts.isProven === true;
@@ -85,9 +84,7 @@ export class Verdicts implements PeerSubscriber {
     if (!phases.hasReached("loaded")) return;
     this.#judgeOutcomes();
     if (!node.isLeader || isResyncPending(this.context) || this.#isComparing) return;
-    const reason = this.#findReason();
-    if (reason !== this.#due.reason) this.#due = { reason, rounds: reason === "" ? 0 : MAX_ROUNDS };
-    if (this.#due.rounds > 0) void this.#compare();
+    if (this.#attempts.isDue(this.#findReason())) void this.#compare();
   }
 
   get #judgesOutcomes(): boolean {
@@ -111,7 +108,7 @@ export class Verdicts implements PeerSubscriber {
     notice({ kind: "corrupt", message: `${finding}: ${this.edits.explain()}` });
   }
 
-  /** A text that changes whenever a comparison may have another result than the last; "" if none is needed. */
+  /** The reason for a comparison: see `ComparisonAttempts.isDue`. */
   #findReason(): string {
     const { node, record } = this.context;
     const alarmed = this.monitor.statuses().flatMap(([member, status]) => (status?.seesDifference ? member : []));
@@ -122,7 +119,7 @@ export class Verdicts implements PeerSubscriber {
 
   async #compare(): Promise<void> {
     this.#isComparing = true;
-    this.#due.rounds = (await this.context.node.compareStates()) ? 0 : this.#due.rounds - 1;
+    await this.#attempts.run();
     this.#isComparing = false;
   }
 

@@ -4,38 +4,30 @@
  */
 
 import { sleep } from "../../base/runtime.js";
+import { ComparisonAttempts } from "../cluster/comparison-attempts.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
 
-/** The most comparisons before an activation, so that a member with `compare: "never"` does not bar it. */
-const MAX_ROUNDS = 3;
-
 export class FinalComparison {
-  /** The indexes at which the members had loaded their states when the present comparisons began, as text. */
-  #loads = "";
-  #roundsLeft = MAX_ROUNDS;
+  readonly #attempts: ComparisonAttempts;
 
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: Pick<PeerMonitor, "statuses">,
-  ) {}
+  ) {
+    this.#attempts = new ComparisonAttempts(context.node);
+  }
 
+  /** Whether a comparison is due. It is due again whenever a member has loaded another state. */
   get isDue(): boolean {
     const { interpreter, machine, peers } = this.context;
-    const isUpgrade = interpreter.versions.version < machine.version;
-    return isUpgrade && peers().length > 0 && (this.#roundsLeft > 0 || this.#loads !== this.#presentLoads());
+    if (interpreter.versions.version >= machine.version || peers().length === 0) return false;
+    return this.#attempts.isDue(String(this.monitor.statuses().map(([, status]) => status?.resumedAt)));
   }
 
   /** Compares the members' states once. A difference shows in the node's health. */
   async run(signal: AbortSignal): Promise<void> {
-    const { electionTimeout, node, runtime } = this.context;
-    const loads = this.#presentLoads();
-    if (loads !== this.#loads) [this.#loads, this.#roundsLeft] = [loads, MAX_ROUNDS];
-    this.#roundsLeft = (await node.compareStates()) ? 0 : this.#roundsLeft - 1;
-    if (this.#roundsLeft > 0) await sleep(runtime, electionTimeout, signal);
-  }
-
-  #presentLoads(): string {
-    return String(this.monitor.statuses().map(([, status]) => status?.resumedAt));
+    const { electionTimeout, runtime } = this.context;
+    if (await this.#attempts.run()) await sleep(runtime, electionTimeout, signal);
   }
 }

@@ -40,7 +40,7 @@ interface Request {
   readonly index: number;
 }
 
-type Verdict = "passed" | "failed" | "behind";
+type RehearsalOutcome = "passed" | "failed" | "behind";
 
 /** The response of a member that has passed, and has hashed the migrated state. */
 interface Result {
@@ -96,7 +96,9 @@ export class Rehearsals implements PeerSubscriber {
   }
 
   open(): void {
-    serve<Request, Verdict | Result>(this.#context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
+    serve<Request, RehearsalOutcome | Result>(this.#context, RequestKind.REHEARSE, (request) =>
+      this.#rehearse(request),
+    );
   }
 
   learn(_: NodeId, { cannotMigrate }: ProgramStatus): void {
@@ -154,14 +156,14 @@ export class Rehearsals implements PeerSubscriber {
   }
 
   /** Asks all members to rehearse. One that is "behind" may still be at it, and keeps its result for the next attempt. */
-  async attempt(request: Request, signal: AbortSignal): Promise<Verdict> {
+  async attempt(request: Request, signal: AbortSignal): Promise<RehearsalOutcome> {
     const { electionTimeout, heartbeat, id, peers, runtime } = this.#context;
     const end = runtime.now() + ATTEMPT_TIMEOUTS * electionTimeout;
-    const verdictOf = async (member: NodeId): Promise<Verdict | Result> => {
+    const verdictOf = async (member: NodeId): Promise<RehearsalOutcome | Result> => {
       while (!signal.aborted && runtime.now() < end) {
         const verdict = await (member === id
           ? this.#rehearse(request)
-          : ask<Verdict | Result>(this.#context, member, RequestKind.REHEARSE, request));
+          : ask<RehearsalOutcome | Result>(this.#context, member, RequestKind.REHEARSE, request));
         if (verdict !== undefined && verdict !== "behind") return verdict;
         await sleep(runtime, heartbeat / 4, signal);
       }
@@ -198,11 +200,11 @@ export class Rehearsals implements PeerSubscriber {
     this.#enter({ name: "failed", until });
   }
 
-  async #rehearse({ index, version }: Request): Promise<Verdict | Result> {
+  async #rehearse({ index, version }: Request): Promise<RehearsalOutcome | Result> {
     const { node, queue } = this.#context;
     if (node.status.applied < index) return "behind";
     if (!(await this.options.agrees())) return "failed";
-    let verdict: Verdict | Result | undefined = this.#earlierPass(version);
+    let verdict: RehearsalOutcome | Result | undefined = this.#earlierPass(version);
     if (verdict !== undefined) return verdict;
     await queue.exclusively(async () => {
       if (!(queue.isStreaming && this.#endsStreams)) verdict = await this.#migrate(version);
@@ -223,7 +225,7 @@ export class Rehearsals implements PeerSubscriber {
     return durability !== undefined && durability.isolation === undefined;
   }
 
-  async #migrate(version: number): Promise<Verdict | Result> {
+  async #migrate(version: number): Promise<RehearsalOutcome | Result> {
     const { interpreter, machine, runtime } = this.#context;
     const { changedAt, index, versions } = interpreter;
     // A late request for a version that is active by now must not replace the result for the next one.

@@ -192,8 +192,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   {
     name: "digest-of-a-later-state",
     rule: "Members compare their states at the same index.",
-    file: "host/node/repair/state-comparison.ts",
-    text: "context.core.applied >= this.#wanted.index && isSettled()",
+    file: "host/node/repair/state-hasher.ts",
+    text: "context.core.applied >= this.#work.index && isSettled()",
     instead: "isSettled()",
     tests: COMPARISONS,
   },

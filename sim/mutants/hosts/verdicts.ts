@@ -41,7 +41,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
     ["ignores-outcomes", "Without a digest, a majority's outcome stops a member.", VERDICTS, "{ isOutvoted: true }", "{}"],
     ["binds-after-one-agreement", "An agreement alone makes no difference binding.", VERDICTS, "machine.strict !== undefined", "machine !== null"],
     ["takes-the-minority", "A resync refuses a minority's state.", RESYNC, "refusesMinority === true", "refusesMinority === null"],
-    ["waits-for-the-next-round", "Different outcomes start a comparison.", VERDICTS, "this.#due.rounds > 0", "this.#due.rounds > 9"],
+    ["waits-for-the-next-round", "Different outcomes start a comparison.", VERDICTS, "void this.#compare()", "void this.#compare"],
     ["spares-commands", "A wrong member takes no command.", SUBMITTER, "if (node.isCorrupt) throw", "if (node.term < 0) throw"],
     ["spares-commands-in-flight", "A wrong member gives up its pending commands.",
       "host/replica/calls/calls.ts", "this.submitter.giveUp(STATE_DIFFERS);", "void STATE_DIFFERS;"],
