@@ -39,6 +39,7 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
   payload[HELLO_BYTES] = MR_HELLO_KEEPS_IDENTITY | MR_HELLO_ENDS_WITH_ROOM | mr_clock_show(node, payload + AT_TIMES);
+  if (mr_origin_is_one_of_two(node)) payload[HELLO_BYTES] |= MR_HELLO_IS_ONE_OF_TWO;
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
@@ -78,6 +79,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
+  hello->is_one_of_two = rpc->length > HELLO_BYTES && (rpc->payload[HELLO_BYTES] & MR_HELLO_IS_ONE_OF_TWO);
   const int has_room = rpc->length >= AT_TIMES + MR_ROOM_BYTES && (rpc->payload[HELLO_BYTES] & MR_HELLO_ENDS_WITH_ROOM);
   const uint32_t room = has_room ? mr_get_u32(rpc->payload + rpc->length - MR_ROOM_BYTES) / ROOM_UNIT : UINT16_MAX;
   hello->room = (uint16_t)(room < UINT16_MAX ? room : UINT16_MAX);

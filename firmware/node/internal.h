@@ -67,7 +67,13 @@ static inline const mr_versions *mr_machine_versions(const mr_node *node) {
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
 
 /* The flags of a hello. */
-enum { MR_HELLO_KEEPS_IDENTITY = 1, MR_HELLO_IS_SETTLED = 2, MR_HELLO_ENDS_WITH_ROOM = 4, MR_HELLO_IS_DATE = 8 };
+enum {
+  MR_HELLO_KEEPS_IDENTITY = 1,
+  MR_HELLO_IS_SETTLED = 2,
+  MR_HELLO_ENDS_WITH_ROOM = 4,
+  MR_HELLO_IS_DATE = 8,
+  MR_HELLO_IS_ONE_OF_TWO = 16
+};
 
 /* The times, the files and the log's room in a hello, and its longest payload (rpc.h). */
 #define MR_CLOCK_BYTES 16u
@@ -180,6 +186,8 @@ int mr_origins_match(uint32_t one, uint32_t other);
 int mr_origin_is_shared(const mr_node *node, const mr_hello *hello);
 /* Whether a message of the core counts, by its sender's hello. Stores a leader's identity first, which may fail the node. */
 int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length);
+/* Whether this node has a log, and its cluster has two voters. */
+int mr_origin_is_one_of_two(const mr_node *node);
 /* Makes the identity final when that is due. */
 void mr_origin_tick(mr_node *node);
 /* False for an empty log, unless all members have shown that the cluster is new. Logs once what the node waits for. */

@@ -123,7 +123,9 @@ typedef struct mr_hello {
   /* Whether it gives the log the same meaning, and whether it has this node's next machine. */
   uint8_t has_same_machine;
   uint8_t has_next_machine;
-  uint8_t is_reported;
+  unsigned is_reported : 1;
+  /* Whether it has a log, and its cluster has two voters (origin.c). */
+  unsigned is_one_of_two : 1;
   /* Messages to the peer since its last message. */
   uint8_t sent;
   /* Messages to the peer while its hello needed refreshing. */

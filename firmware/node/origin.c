@@ -17,8 +17,8 @@
  *
  * The identities also tell a first start from an erased board, which has forgotten its votes and its entries. A node
  * with an empty log takes part in no election until all its members have shown their identities. If none is final, the
- * cluster is new. Otherwise the node never campaigns, and votes only if the members with a final identity are too few
- * to elect a leader by themselves.
+ * cluster is new. Otherwise the node neither campaigns nor votes, except for one of two voters: that candidate has all
+ * committed entries, and nobody else could elect it. Its hello says so, since this node's list may be outdated.
  */
 #include "crc32c.h"
 #include "internal.h"
@@ -81,10 +81,10 @@ static int is_of_member(const mr_node *node, const mr_hello *hello) {
          mr_node_member(node, hello->id) != NULL;
 }
 
-/* The other members, by their hellos: one that is silent or refused, or 0; and the number with a final identity. */
+/* The other members, by their hellos: one that is silent or refused, or 0; and whether any has a final identity. */
 typedef struct roll_call {
   uint32_t missing;
-  uint32_t final_count;
+  int has_final;
 } roll_call;
 
 static roll_call call_roll(const mr_node *node) {
@@ -94,18 +94,25 @@ static roll_call call_roll(const mr_node *node) {
     const mr_hello *hello = mr_node_hello(node, id);
     if (id == node->options.plan.id) continue;
     if (hello == NULL || !is_of_member(node, hello)) roll.missing = id;
-    else roll.final_count += (uint32_t)mr_origin_is_final(hello->origin);
+    else roll.has_final |= mr_origin_is_final(hello->origin);
   }
   return roll;
 }
 
 static int may_vote(const mr_node *node, const mr_hello *candidate) {
-  const uint32_t members = node->core.state->members;
-  if (node->log.state.last != 0) return 1;
+  if (node->log.state.last != 0 || candidate->is_one_of_two) return 1;
   /* A node that joins hears of a leader before it becomes a voter. */
-  if (members == 0) return node->log.state.term != 0 || !mr_origin_is_final(candidate->origin);
+  if (node->core.state->members == 0 && node->log.state.term != 0) return 1;
   const roll_call roll = call_roll(node);
-  return roll.missing == 0 && 2 * roll.final_count <= members;
+  return roll.missing == 0 && !roll.has_final && !mr_origin_is_final(candidate->origin);
+}
+
+int mr_origin_is_one_of_two(const mr_node *node) {
+  uint32_t voters = 0;
+  for (uint32_t i = 0; i < node->core.state->members; i++) {
+    voters += (mr_member_roles(mr_node_member_at(node, i)) & METALRAFT_MEMBER_ROLE_LEARNER) == 0;
+  }
+  return voters == 2 && node->log.state.last != 0;
 }
 
 int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length) {
@@ -165,9 +172,9 @@ int mr_origin_is_tentative(uint32_t origin) { return identity_of(origin) != 0 &&
 int mr_origin_may_campaign(mr_node *node) {
   if (node->log.state.last != 0) return 1;
   const roll_call roll = call_roll(node);
-  if (roll.missing == 0 && roll.final_count == 0) return 1;
+  if (roll.missing == 0 && !roll.has_final) return 1;
   if (++node->withheld_votes != REPORT_AFTER) return 0;
-  if (roll.final_count == 0) {
+  if (!roll.has_final) {
     mr_node_log(node, "this node waits for node %lu, because a new cluster needs all listed members at its first "
                       "start. Switch that node on, or leave it out of `members`", (unsigned long)roll.missing);
   } else {

@@ -28,8 +28,9 @@
  *   TRANSFER     u32 target
  *   HELLO        u32 origin, SHA-256 of the machine's name, and the   the same of the responder (hello.c)
  *                byte 1 if the sender keeps an identity, plus 2 if its
- *                clock is settled, and 8 if that clock stems from the
- *                date. With a .wasm machine, u64
+ *                clock is settled, 8 if that clock stems from the
+ *                date, and 16 if it has a log and is one of two
+ *                voters. With a .wasm machine, u64
  *                clock and u64 date, each 0 if unknown
  *                (machine/clock.c). Before a switch, SHA-256 of the
  *                next machine's name. With a key, that or zeros, and

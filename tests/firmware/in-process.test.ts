@@ -107,6 +107,7 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
       "3 of three new boards commit: 1",
       "an erased board of three votes: 0",
       "an erased board without a list votes: 0",
+      "an erased board with an outdated list votes: 0",
       "an erased board of two votes: 1",
       "boards with the identity after an old hello with a tentative one: 3",
       "boards with the identity after an old hello with none: 3",

@@ -112,8 +112,11 @@ static void start_one_by_one(void) {
 
 /* Whether board 1 is elected with the vote of board 2, which was erased and has `listed` initial members. */
 static int is_elected_by_erased(uint32_t members, uint32_t listed) {
+  const uint32_t founders = listed == 0 ? members : listed;
   cluster_open();
-  for (uint32_t id = 1; id <= members; id++) cluster_start(id, members, CLUSTER_SECTORS);
+  for (uint32_t id = 1; id <= members; id++) cluster_start(id, id <= founders ? founders : 0, CLUSTER_SECTORS);
+  run();
+  if (founders < members) mr_node_add(cluster_board(1), members, "", 1);
   run();
   cluster_remove(2);
   cluster_start(2, listed, CLUSTER_SECTORS);
@@ -189,6 +192,7 @@ int main(void) {
   start_one_by_one();
   printf("an erased board of three votes: %d\n", is_elected_by_erased(MEMBERS, MEMBERS));
   printf("an erased board without a list votes: %d\n", is_elected_by_erased(MEMBERS, 0));
+  printf("an erased board with an outdated list votes: %d\n", is_elected_by_erased(MEMBERS, 2));
   printf("an erased board of two votes: %d\n", is_elected_by_erased(2, 2));
   printf("boards with the identity after an old hello with a tentative one: %u\n", identified_despite_old_tentative());
   printf("boards with the identity after an old hello with none: %u\n", identified_despite_old_lack());

@@ -21,6 +21,10 @@ const RARE_SEEDS = [
   339201172,
   // A board waits at a switch, while the operator has the version after it.
   412500647,
+  // An erased board has the list of a cluster that has grown since.
+  700034,
+  // An initial member without an entry has become one of two voters.
+  700092,
 ];
 const MAX_FAILURES = 8;
 /** From so many runs on, a counter that stays at 0 fails the campaign: something is no longer tested. */

@@ -33,7 +33,7 @@ const DIGEST_BYTES = 32;
 /** The length of the shortest hello. */
 const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
 /** Only boards end a hello with the room in their log. */
-const HelloFlag = { KEEPS_IDENTITY: 1, IS_SETTLED: 2, ENDS_WITH_ROOM: 4, IS_DATE: 8 } as const;
+const HelloFlag = { KEEPS_IDENTITY: 1, IS_SETTLED: 2, ENDS_WITH_ROOM: 4, IS_DATE: 8, IS_ONE_OF_TWO: 16 } as const;
 const HelloAt = {
   CLOCK: HELLO_BYTES + 1,
   DATE: HELLO_BYTES + 9,
@@ -184,6 +184,7 @@ export class Hellos {
       identity: keepsIdentity || isFinal(identity) ? identity : 0,
       term,
       isBoard: has(HelloFlag.ENDS_WITH_ROOM),
+      isOneOfTwo: has(HelloFlag.IS_ONE_OF_TWO),
       machine: Buffer.from(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)).toString("hex"),
       next: Buffer.from(payload.subarray(HelloAt.NEXT, HelloAt.NEXT + DIGEST_BYTES)).toString("hex"),
       isCatchingUp: this.#wasmMachine?.files?.receive(from, files, this.#standingOf(identity)),
@@ -282,7 +283,8 @@ export class Hellos {
     const parts = [origin, Buffer.from(this.#digestOf(name), "hex")];
     const times = identity && this.#wasmMachine?.times();
     const clockFlags = (times?.isSettled ? HelloFlag.IS_SETTLED : 0) | (times?.isDate ? HelloFlag.IS_DATE : 0);
-    if (identity !== undefined) parts.push(Buffer.of(HelloFlag.KEEPS_IDENTITY | clockFlags));
+    const flags = HelloFlag.KEEPS_IDENTITY | clockFlags | (identity?.isOneOfTwo ? HelloFlag.IS_ONE_OF_TWO : 0);
+    if (identity !== undefined) parts.push(Buffer.of(flags));
     if (times !== undefined) parts.push(encodeTime(times.clock), encodeTime(times.date));
     if (times !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
     const head = Buffer.concat(parts, files && HelloAt.FILES);

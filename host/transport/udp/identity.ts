@@ -6,7 +6,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { runAfter } from "../../base/next-tick.js";
 import { expectKnownOptions } from "../../base/warning.js";
-import { Append, Header, MessageFormat, MessageKind } from "../../core/abi.js";
+import { Append, Header, MemberRole, MessageFormat, MessageKind } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 
 const NONE = 0;
@@ -36,7 +36,7 @@ export interface BoardIdentityNode {
     readonly lastIndex: number;
     readonly snapshotIndex: number;
   };
-  members(): readonly { readonly id: NodeId }[];
+  members(): readonly { readonly id: NodeId; readonly roles?: number | undefined }[];
 }
 
 /** The parts with which a transport keeps the identity of its cluster. */
@@ -55,6 +55,7 @@ export interface PeerIdentity {
   readonly identity: number;
   readonly term: number;
   readonly isBoard?: boolean;
+  readonly isOneOfTwo?: boolean;
 }
 
 /** The transport's side of a {@link BoardIdentity}. */
@@ -149,6 +150,13 @@ export class BoardIdentity {
     return this.#identity ?? this.#store.boardIdentity;
   }
 
+  /** Whether this node has a log, and its cluster has two voters. Then it has every committed entry. */
+  get isOneOfTwo(): boolean {
+    const node = this.#node();
+    if (!node.status.running || node.status.lastIndex === 0) return false;
+    return node.members().filter(({ roles = 0 }) => (roles & MemberRole.LEARNER) === 0).length === 2;
+  }
+
   /** The contents of this node's hello; undefined while a power cut could take them back. */
   shown(): { readonly identity: number; readonly term: number } | undefined {
     const identity = this.current;
@@ -198,11 +206,9 @@ export class BoardIdentity {
   /** A board keeps no storage ids that would show a lost directory, so the boards' own rule decides. */
   #mayVoteForBoard(candidate: PeerIdentity): boolean {
     const node = this.#node();
-    if (node.status.lastIndex !== 0) return true;
-    if (node.members().length === 0) return node.status.term !== 0 || !isFinal(candidate.identity);
-    const peers = this.#members();
-    const finalCount = peers.filter((peer) => isFinal(peer?.identity ?? NONE)).length;
-    return !peers.includes(undefined) && 2 * finalCount <= node.members().length;
+    if (node.status.lastIndex !== 0 || candidate.isOneOfTwo) return true;
+    if (node.members().length === 0 && node.status.term !== 0) return true;
+    return [candidate, ...this.#members()].every((peer) => peer !== undefined && !isFinal(peer.identity));
   }
 
   #holdsCommands(): boolean {

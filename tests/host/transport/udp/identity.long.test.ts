@@ -273,7 +273,9 @@ describe("a board's request for a vote", () => {
     ["without which nobody can lead", 0, [FOUNDED], "admitted"],
     ["with a log", 1, [FOUNDED, undefined], "admitted"],
   ])("to a member %s", (_, lastIndex, identities, verdict) => {
-    const hello = (identity: number) => ({ kind: "keeps-identity", identity, term: 1, isBoard: true }) as const;
+    const isOneOfTwo = identities.length === 1;
+    const hello = (identity: number) =>
+      ({ kind: "keeps-identity", identity, term: 1, isBoard: true, isOneOfTwo }) as const;
     const peers = identities.map((identity) => (identity === undefined ? undefined : hello(identity)));
     const status = { id: 1, running: true, role: "FOLLOWER", term: 0, commit: 0, lastIndex, snapshotIndex: 0 };
     const node = () => ({ status, members: () => [0, ...identities].map((_, at) => ({ id: at + 1 })) });
