@@ -57,22 +57,23 @@ function indexOf(key: Key): number {
 }
 
 class ArrayIterator extends ViewIterator {
+  #array: readonly unknown[];
   #at = 0;
+  readonly #givesEntries: boolean;
 
-  constructor(
-    private array: readonly unknown[],
-    private readonly givesEntries: boolean,
-  ) {
+  constructor(array: readonly unknown[], givesEntries: boolean) {
     super();
+    this.#array = array;
+    this.#givesEntries = givesEntries;
   }
 
   next(): IteratorResult<unknown> {
     const at = this.#at++;
-    const done = at >= this.array.length;
+    const done = at >= this.#array.length;
     // An iterator that has ended stays so, even if the array grows.
-    if (done) this.array = [];
-    const item = done ? undefined : viewOf(this.array[at]);
-    return { value: this.givesEntries && !done ? [at, item] : item, done } as IteratorResult<unknown>;
+    if (done) this.#array = [];
+    const item = done ? undefined : viewOf(this.#array[at]);
+    return { value: this.#givesEntries && !done ? [at, item] : item, done } as IteratorResult<unknown>;
   }
 }
 

@@ -9,18 +9,20 @@ import { ViewIterator } from "./view-iterator.js";
 
 type Method = (guard: CollectionGuard, first: unknown, second: unknown) => unknown;
 type Methods = Readonly<Record<string, Method>>;
+type Part = "keys" | "values" | "entries";
 type Entry = [key: unknown, value: unknown];
 
 /** Iterates as the handler sees the collection. Like the engine's iterators, it meets entries that are added later. */
 class CollectionIterator extends ViewIterator {
+  readonly #guard: CollectionGuard;
+  readonly #gives: Part;
   #source: Iterator<Entry>;
   #isInTail = false;
 
-  constructor(
-    private readonly guard: CollectionGuard,
-    private readonly gives: "keys" | "values" | "entries",
-  ) {
+  constructor(guard: CollectionGuard, gives: Part) {
     super();
+    this.#guard = guard;
+    this.#gives = gives;
     this.#source = guard.rawEntries();
   }
 
@@ -28,14 +30,14 @@ class CollectionIterator extends ViewIterator {
     const entry = this.#nextEntry();
     let value: unknown;
     if (entry !== undefined) {
-      const { gives } = this;
+      const gives = this.#gives;
       value = gives === "entries" ? [viewOf(entry[0]), viewOf(entry[1])] : viewOf(entry[gives === "keys" ? 0 : 1]);
     }
     return { value, done: entry === undefined } as IteratorResult<unknown>;
   }
 
   #nextEntry(): Entry | undefined {
-    const { guard } = this;
+    const guard = this.#guard;
     for (;;) {
       const entry: Entry | undefined = this.#source.next().value;
       const { edits } = guard;
