@@ -37,8 +37,10 @@ export function findUnpinnedCommand({ commands, name: machine }: Machine): strin
       const [, instead] = READS.find(([pattern]) => pattern.test(call)) ?? [];
       if (instead === undefined) continue;
       const bundle = PINNED_IN_BUNDLES.test(call) ? ", or build a bundle and give the option bundle" : "";
+      // Vite reaches an import through a variable of its own.
+      const shown = call.replace(/^__\w+__\./, "");
       return (
-        `command "${name}" of machine "${machine}" calls ${call.replace(/^__\w+__\./, "")}, which gives another value on ` +
+        `command "${name}" of machine "${machine}" calls ${shown}, which gives another value on ` +
         `each member and after a restart: use ${instead}${bundle}. If the value reaches neither the state nor the ` +
         "result, as in a log line, move the call into a function outside the command"
       );

@@ -1,7 +1,7 @@
 /**
  * `Date`, `Math` and `crypto` as the rewritten code of a bundle uses them (rewrite.ts). In a command, `initial` or a
- * migration, they give the values of its pin, and refuse what it cannot give (unpinned.ts). All other code gets the real
- * ones, also while a command awaits.
+ * migration, they give the values of its pin, and refuse what it cannot give (unpinned.ts). All other code gets the
+ * real ones, also while a command awaits.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";

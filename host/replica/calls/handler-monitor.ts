@@ -21,9 +21,6 @@ export interface HandlerMonitorOptions {
 }
 
 export class HandlerMonitor {
-  /** The command whose handler is on the stack. */
-  runningCommand: string | undefined;
-
   constructor(private readonly options: HandlerMonitorOptions) {}
 
   now(): number {

@@ -62,7 +62,6 @@ export interface SessionClient {
 
 /** A listener for slow commands, and for commands' errors. */
 export interface CommandMonitor {
-  runningCommand: string | undefined;
   now(): number;
   took(kind: "command", name: string, ms: number): void;
   threw(kind: "command", name: string, error: unknown): void;
@@ -711,13 +710,11 @@ export class Interpreter {
       // A store may run the command again, and the first run may have changed its input.
       const own = runs++ === 0 ? input : decodeData(entry.body);
       begun = handlers?.now() ?? 0;
-      if (handlers !== undefined) handlers.runningCommand = name;
       try {
         const pin = this.versions.pinOf(origin);
         const context = contextOf(entry, index, origin.time, pin);
         return this.versions.runPinned(pin, () => handler.call(machine.commands, view, own, context));
       } finally {
-        if (handlers !== undefined) handlers.runningCommand = undefined;
         blockedMs = (handlers?.now() ?? 0) - begun;
         handlers?.took("command", name, blockedMs);
       }
