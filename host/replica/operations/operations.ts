@@ -29,7 +29,7 @@ import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { Standing } from "../standing.js";
 import { CallMonitor } from "./call-monitor.js";
-import { KEPT_SNAPSHOTS, type Pin, type PinnedSnapshots } from "./pinned-snapshots.js";
+import { KEPT_SNAPSHOTS, type PinnedSnapshots, type SnapshotPin } from "./pinned-snapshots.js";
 import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
 
 const PIECE_BYTES = 256 << 10;
@@ -233,7 +233,7 @@ export class Operations {
   async *#pieces(
     label: Uint8Array,
     { bytes, index }: SnapshotInfo,
-    pin: Pin,
+    pin: SnapshotPin,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array> {
     const { snapshots } = this;

@@ -6,7 +6,7 @@ import type { EntryPosition } from "../../traits/machine.js";
 /** The number of snapshots that a node keeps. It falls back on the older one if the newest is damaged. */
 export const KEPT_SNAPSHOTS = 2;
 
-export interface Pin {
+export interface SnapshotPin {
   readonly index: number;
   /** Whether another snapshot of this index has taken the place of the pinned one, perhaps with other bytes. */
   isReplaced: boolean;
@@ -15,7 +15,7 @@ export interface Pin {
 export class PinnedSnapshots implements SnapshotStore {
   readonly place: string;
   readonly #inner: SnapshotStore;
-  readonly #pins = new Set<Pin>();
+  readonly #pins = new Set<SnapshotPin>();
   /** Pinned snapshots that the node has removed. After a stop, its next run removes them. */
   readonly #removed = new Set<number>();
   readonly #stored = new Set<number>();
@@ -40,7 +40,7 @@ export class PinnedSnapshots implements SnapshotStore {
   }
 
   /** Keeps a snapshot until `use` has settled. */
-  async pin<Result>(index: number, use: (pin: Pin) => Promise<Result>): Promise<Result> {
+  async pin<Result>(index: number, use: (pin: SnapshotPin) => Promise<Result>): Promise<Result> {
     const pin = { index, isReplaced: false };
     this.#pins.add(pin);
     try {
