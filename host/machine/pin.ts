@@ -2,7 +2,7 @@
  * The clock and the randomness of one run of a command, of `initial` or of a migration. They follow from the log, so
  * they are equal on all members and in every replay. The values are a format: each release must draw the same ones.
  *
- * A stream is SHA-256 in counter mode. Its key has the cluster's secret, so outsiders cannot predict it, and the
+ * A stream is SHA-256 in counter mode. It hashes the cluster's random key, so outsiders cannot predict it, and the
  * entry's seed, so a restored cluster that repeats an index repeats no value.
  */
 
@@ -38,7 +38,7 @@ export class Pin {
    * @param isExact whether the log has reached `ClusterVersion.EXACT`, so that whatever cannot be pinned must throw
    */
   constructor(
-    private readonly secret: string,
+    private readonly randomKey: string,
     private readonly origin: Origin,
     private part = "command",
     readonly isExact = false,
@@ -87,7 +87,7 @@ export class Pin {
   #block(source: RandomSource, number: number): Uint8Array {
     const { index, seedHigh, seedLow } = this.origin;
     const hash = createSha256();
-    hash.update(encoder.encode(`${this.secret} ${index} ${seedLow} ${seedHigh} ${this.part} ${source} ${number};`));
+    hash.update(encoder.encode(`${this.randomKey} ${index} ${seedLow} ${seedHigh} ${this.part} ${source} ${number};`));
     return hash.digest();
   }
 }

@@ -26,7 +26,7 @@ export interface MemberRuntime extends Runtime {
 const pool = new Uint32Array(4096);
 let unused = 0;
 
-/** Like `Math.random` with 32 bits, but unpredictable. A cluster's secret and the seeds of its entries come from it. */
+/** Like `Math.random` with 32 bits, but unpredictable. A cluster's random key and its entries' seeds come from it. */
 export function secureRandom(): number {
   if (unused === 0) unused = crypto.getRandomValues(pool).length;
   return (pool[--unused] as number) / 2 ** 32;

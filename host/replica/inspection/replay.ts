@@ -10,7 +10,7 @@ import { PROCESS_RUNTIME, secureRandom } from "../../member/runtime.js";
 import { backupOfState } from "../copying/state-backup.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
 import type { BundleCode } from "../state/bundles.js";
-import { drawSecret, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
+import { drawRandomKey, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, encodeActivation } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
@@ -142,7 +142,7 @@ export class Replay {
   upgrade(): Promise<void> {
     const { index, versions } = this.#interpreter;
     // A leader raises it first, and it decides how a store runs migrations.
-    versions.raise(NEWEST_CLUSTER_VERSION, drawSecret(secureRandom));
+    versions.raise(NEWEST_CLUSTER_VERSION, drawRandomKey(secureRandom));
     const activation = versions.activationOf(versionOf(this.options.machine), true);
     return this.#apply([{ index: index + 1, bytes: encodeActivation(activation) }]);
   }

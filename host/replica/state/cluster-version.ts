@@ -14,8 +14,8 @@ export const ClusterVersion = {
   /** Activations and snapshots may name a bundle. */
   BUNDLES: 4,
   /**
-   * The cluster has a secret. Handlers get their entry's clock and randomness (machine/pin.ts), and commands on SQLite
-   * are atomic by default.
+   * The cluster has a random key. Handlers get their entry's clock and randomness (machine/pin.ts), and commands on
+   * SQLite are atomic by default.
    */
   PINNED: 6,
   /**
@@ -31,7 +31,7 @@ export const NEWEST_CLUSTER_VERSION = ClusterVersion.EXACT;
 /** The format of a snapshot at {@link ClusterVersion.BUNDLES} with rules of METALRAFT_SKIP. No cluster version is 5. */
 export const SNAPSHOT_WITH_RULES = 5;
 
-const SECRET_WORDS = 8;
+const RANDOM_KEY_WORDS = 8;
 
 /** Returns a cluster version, or throws if this release is too old for it. */
 export function checkClusterVersion(version: number): number {
@@ -39,8 +39,8 @@ export function checkClusterVersion(version: number): number {
   throw new Error(`the log or a snapshot has format ${version}: upgrade metalraft on this member`);
 }
 
-/** Draws a cluster's secret: 256 bits in hex. */
-export function drawSecret(random: () => number): string {
+/** Draws a cluster's random key: 256 bits in hex. */
+export function drawRandomKey(random: () => number): string {
   const word = () => ((random() * 2 ** 32) >>> 0).toString(16).padStart(8, "0");
-  return Array.from({ length: SECRET_WORDS }, word).join("");
+  return Array.from({ length: RANDOM_KEY_WORDS }, word).join("");
 }

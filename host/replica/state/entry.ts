@@ -54,7 +54,7 @@ export const EntryKind = {
   IDENTIFY: 4,
   /**
    * Raises the cluster version (cluster-version.ts). Body: the version. From version 6 on, the field of the caller has
-   * a secret for the cluster. Unlike the name and the body, that field appears in no listing and no error.
+   * the cluster's random key. Unlike the name and the body, that field appears in no listing and no error.
    */
   CLUSTER_VERSION: 5,
   /** A command with an idempotency key, from cluster version 2 on. deduplication.ts describes its body. */
@@ -122,9 +122,14 @@ export function encodeActivation(activation: { readonly isStepwise?: true }): Ui
   return entry;
 }
 
-export function encodeClusterVersion(version: number, secret?: string): Uint8Array {
-  const field = secret === undefined ? undefined : encodeData(secret);
+export function encodeClusterVersion(version: number, randomKey?: string): Uint8Array {
+  const field = randomKey === undefined ? undefined : encodeData(randomKey);
   return encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(version), NO_NAME, field);
+}
+
+/** The random key in an entry that raises the cluster version. It travels in the field of a command's caller. */
+export function randomKeyOf({ caller }: Entry): string | undefined {
+  return caller && (decodeData(caller) as string);
 }
 
 export function setSession(entry: Uint8Array, session: number, sequence: number, lowest: number): void {

@@ -28,7 +28,7 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { foundingError, NO_CODE } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion, SNAPSHOT_WITH_RULES } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
-import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
+import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry, randomKeyOf } from "./entry.js";
 import { type Execution, execute, executeInMemory, executeIsolated, skipped, transact } from "./execution.js";
 import { decodeOutcome, encodeResponse, type KeptResponse, type Outcome } from "./outcome.js";
 import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
@@ -171,7 +171,7 @@ interface SnapshotHead {
   readonly deduplication?: true;
   readonly skipped?: Facts["skipped"];
   readonly skipRules?: readonly SkipRule[];
-  /** See `Versions.secret`. */
+  /** `Versions.randomKey`, under its stored name. */
   readonly secret?: string;
   /** Set if the members may differ harmlessly. See divergence/verdicts.ts. */
   readonly isUnproven?: true;
@@ -355,7 +355,7 @@ export class Interpreter {
       if (this.identity === replaces) this.identity = identity;
     } else if (entry.kind === EntryKind.CLUSTER_VERSION) {
       const before = this.versions.clusterVersion;
-      this.versions.raise(checkClusterVersion(body as number), entry.caller && (decodeData(entry.caller) as string));
+      this.versions.raise(checkClusterVersion(body as number), randomKeyOf(entry));
       if (this.versions.clusterVersion > before) this.#options.onRaised?.(index);
       this.#options.onClusterVersion?.(this.versions.clusterVersion);
       this.#notifications.push(() => this.#calls?.submitter.activated());
@@ -412,7 +412,7 @@ export class Interpreter {
   /** A snapshot of everything but the machine's state, as of this call. The pieces are made on demand. */
   snapshotHead(): Generator<Uint8Array> {
     if (this.isAhead || this.hasFirstState) throw new Error("the machine's store is still ahead of the log");
-    const { clusterVersion, secret } = this.versions;
+    const { clusterVersion, randomKey } = this.versions;
     const skipRules = this.rules.inEffect;
     const head: SnapshotHead = {
       format: skipRules.length > 0 ? Math.max(clusterVersion, SNAPSHOT_WITH_RULES) : clusterVersion,
@@ -423,7 +423,7 @@ export class Interpreter {
       sessions: this.#sessions.save(),
       ...this.skips.save(this.index),
       ...(skipRules.length > 0 && { skipRules }),
-      ...(secret !== undefined && { secret }),
+      ...(randomKey !== undefined && { secret: randomKey }),
       ...(this.#options.isProven?.() === false && { isUnproven: true }),
     };
     const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
@@ -458,7 +458,7 @@ export class Interpreter {
    * follows from them:
    *
    *   the machine's state, the version, the bundle      `Versions.load`; {@link #restoreStore} for the store's indexes
-   *   the cluster's version, secret and identity        the head
+   *   the cluster's version, random key and identity    the head
    *   the time, the sessions, the keys                  the head, and the frames after it
    *   the skipped commands and the rules                the head. They also go into the record
    *   the cancelled activations                         the source's status, before the store changes
@@ -482,7 +482,7 @@ export class Interpreter {
     this.index = head.index;
     this.versions.clusterVersion = clusterVersion;
     this.#options.onClusterVersion?.(clusterVersion);
-    this.versions.secret = head.secret;
+    this.versions.randomKey = head.secret;
     this.identity = head.identity;
     this.#time = head.time;
     this.#sessions = sessions;

@@ -162,7 +162,7 @@ export class Versions {
   /** The {@link ClusterVersion} that the log has reached. */
   clusterVersion: number = ClusterVersion.FIRST;
   /** The key of the handlers' randomness. Set exactly from {@link ClusterVersion.PINNED} on. */
-  secret: string | undefined;
+  randomKey: string | undefined;
   /** The fields that the code which ran last expects of the state. A restore needs them: upgrades/state-checks.ts. */
   initialFields: Facts["initialFields"];
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
@@ -401,16 +401,16 @@ export class Versions {
     });
   }
 
-  /** Applies an entry that raises the cluster version. The first secret stays, as two leaders may each propose one. */
-  raise(clusterVersion: number, secret: string | undefined): void {
+  /** Applies an entry that raises the cluster version. The first key stays, as two leaders may each propose one. */
+  raise(clusterVersion: number, randomKey: string | undefined): void {
     this.clusterVersion = Math.max(this.clusterVersion, clusterVersion);
-    this.secret ??= secret;
+    this.randomKey ??= randomKey;
   }
 
   /** A new pin for one run of a handler; undefined below {@link ClusterVersion.PINNED}. A store may repeat a run. */
   pinOf(origin: Origin | undefined, part?: string, chain = this.#machines): Pin | undefined {
-    if (this.secret === undefined || origin === undefined) return undefined;
-    return new Pin(this.secret, origin, part, this.#isExactFor(chain));
+    if (this.randomKey === undefined || origin === undefined) return undefined;
+    return new Pin(this.randomKey, origin, part, this.#isExactFor(chain));
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */

@@ -21,7 +21,7 @@ import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { NO_CODE } from "../state/bundles.js";
-import { ClusterVersion, drawSecret, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
+import { ClusterVersion, drawRandomKey, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { encodeActivation, encodeClusterVersion } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
 import type { BundleGuard } from "./bundle-guard.js";
@@ -317,8 +317,8 @@ export class Upgrades implements LeaderDuties {
   #raise(clusterVersion: number, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#context;
     if (clusterVersion < ClusterVersion.PINNED) return this.#propose(encodeClusterVersion(clusterVersion), signal);
-    const secret = drawSecret(() => runtime.random());
-    return this.#propose(encodeClusterVersion(clusterVersion, secret), signal);
+    const randomKey = drawRandomKey(() => runtime.random());
+    return this.#propose(encodeClusterVersion(clusterVersion, randomKey), signal);
   }
 
   async #propose(entry: Uint8Array, signal: AbortSignal, time?: number): Promise<void> {
