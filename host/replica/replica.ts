@@ -446,7 +446,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#leadership.changed();
       },
       onChecked: () => {
-        this.calls.giveUpIfWrong();
+        this.calls.giveUpIfCorrupt();
         this.#leadership.changed();
         this.calls.submitter.refuseParked();
       },

@@ -162,18 +162,6 @@ export class StateComparison {
     this.#adopt({ ...decision, outliers: [id], disputed: [] });
   }
 
-  applying(index: number): void {
-    this.hasher.applying(index);
-  }
-
-  covered(index: number): void {
-    this.hasher.covered(index);
-  }
-
-  settle(): void {
-    this.hasher.settle();
-  }
-
   /** Leads or follows a comparison when one is due. Call this about once a second. */
   async step(): Promise<void> {
     const { core } = this.#options.context;

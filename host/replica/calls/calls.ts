@@ -101,7 +101,7 @@ export class Calls implements CallListeners {
   }
 
   /** Fails the commands in flight and the live queries if this member's state has been found wrong. */
-  giveUpIfWrong(): void {
+  giveUpIfCorrupt(): void {
     if (!this.#options.node.isCorrupt) return;
     this.submitter.giveUp(STATE_DIFFERS);
     this.watches.replaced();
