@@ -312,7 +312,8 @@ export class Server {
       comparison: {
         followsSnapshots: () => false,
         explain: () => "replace each node that serves no reads",
-        rule: () => "largest group",
+        // Boards are never compared, so a majority of all members might never end a tie-break.
+        rule: () => (this.#kind.transport === "udp" ? "majority" : "largest group"),
         decisions: decisionsIn(this.#persistence.roster),
       },
       transport,

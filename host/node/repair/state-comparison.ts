@@ -157,7 +157,8 @@ export class StateComparison {
   learn(decision: Decision): void {
     const { id } = this.#options.context;
     if (this.isCorrupt || decision.index <= this.#comparedAt || decision.winners?.includes(id) !== false) return;
-    if (decision.index <= (this.decision?.index ?? 0)) return;
+    // A crash may have come between the record of this very decision and the note.
+    if (decision.index < (this.decision?.index ?? 0)) return;
     this.#isRoundWanted = true;
     this.#adopt({ ...decision, outliers: [id], disputed: [] });
   }

@@ -16,6 +16,8 @@ import type { Task } from "./task.js";
 const PATIENCE_MS = 2000;
 /** The ms in which the members store a verdict. */
 const SAVING_MS = 600;
+/** The ms for two comparisons, each of which waits for a member that is away. */
+const VERDICT_MS = 7000;
 /** The commands that a member must miss to need a snapshot. */
 const LAG = 3;
 
@@ -85,10 +87,10 @@ async function breakTie(task: Task, absent: LedgerHost): Promise<void> {
 function compareUntil(task: Task, isDecided: () => boolean): Promise<boolean> {
   const { world } = task;
   const compare = async () => {
-    if (!isDecided()) await world.within(PATIENCE_MS, async () => world.leader()?.node.compareStates());
+    if (!isDecided()) await world.within(VERDICT_MS, async () => world.leader()?.node.compareStates());
     return isDecided();
   };
-  return task.until("a verdict", compare, PATIENCE_MS);
+  return task.until("a verdict", compare, VERDICT_MS);
 }
 
 /** Runs commands, and has the running members drop their logs, so that the others will need a snapshot. */
