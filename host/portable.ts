@@ -47,7 +47,6 @@ export {
   KeyLimitError,
   KeyReusedError,
   QuerySkippedError,
-  UpgradeNeededError,
 } from "./replica/errors.js";
 export { MemoryStorage } from "./storage/memory.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";

@@ -35,7 +35,6 @@ export {
   KeyLimitError,
   KeyReusedError,
   QuerySkippedError,
-  UpgradeNeededError,
 } from "./replica/errors.js";
 export type { ChangeEvent, ChangeEventOf, LeaderEvent, ReplicaEvents } from "./replica/events.js";
 export type { ReplicaNotice, ReplicaNoticeKind } from "./replica/notices.js";

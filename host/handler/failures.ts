@@ -8,7 +8,7 @@ import { InputError, isOfAsyncSchema } from "../machine/inputs.js";
 import { DataError } from "../machine/plain-data.js";
 import { RaftError, StoppedError, TooLargeError } from "../node/errors.js";
 import { isSlowCheck, OverloadedError } from "../replica/calls/limits.js";
-import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../replica/errors.js";
+import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../replica/errors.js";
 import { decodeOutcome, encodeError, isHandlerError } from "../replica/state/outcome.js";
 
 const DEFINITE = [
@@ -16,7 +16,6 @@ const DEFINITE = [
   [TooLargeError, 413, "too large"],
   [KeyReusedError, 422, "key reused"],
   [KeyLimitError, 429, "too many keys"],
-  [UpgradeNeededError, 501, "upgrade needed"],
   [OverloadedError, 503, "busy"],
   [StoppedError, 503, "shutting down"],
 ] as const;

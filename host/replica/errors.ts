@@ -15,12 +15,6 @@ export class KeyLimitError extends RaftError {
   readonly definite = true;
 }
 
-/** The call needs a release of this library that not all members run. It had no effect. */
-export class UpgradeNeededError extends RaftError {
-  override readonly name = "UpgradeNeededError";
-  readonly definite = true;
-}
-
 /** The cluster has dropped a client's session. This attempt had no effect, and earlier attempts can no longer be looked up. */
 export class SessionExpiredError extends RaftError {
   override readonly name = "SessionExpiredError";

@@ -2,7 +2,7 @@
 
 import { InputError } from "../../machine/inputs.js";
 import { OutcomeUnknownError, RaftError } from "../../node/errors.js";
-import { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica/errors.js";
+import { KeyLimitError, KeyReusedError } from "../../replica/errors.js";
 import type { Failure } from "./protocol.js";
 
 /** The `error` of a response from something between the client and the members, such as a proxy. */
@@ -34,7 +34,7 @@ export function isUnknownName({ error, status }: Failure): boolean {
 
 /** Whether a command's refusal does not depend on the state or the login, which the command itself may change. */
 export function isConstant({ async, error }: Failure): boolean {
-  return async !== true && ["bad request", "bad input", "too large", "too many keys", "upgrade needed"].includes(error);
+  return async !== true && ["bad request", "bad input", "too large", "too many keys"].includes(error);
 }
 
 export function errorOf({ definite, error, issues, message, status, thrown }: Failure): unknown {
@@ -42,6 +42,5 @@ export function errorOf({ definite, error, issues, message, status, thrown }: Fa
   if (issues !== undefined) return new InputError(message, issues);
   if (error === "key reused") return new KeyReusedError(message);
   if (error === "too many keys") return new KeyLimitError(message);
-  if (error === "upgrade needed") return new UpgradeNeededError(message);
   return definite === true ? new RequestError(message, status) : new OutcomeUnknownError(message);
 }

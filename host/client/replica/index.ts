@@ -14,7 +14,6 @@ export {
   KeyLimitError,
   KeyReusedError,
   QuerySkippedError,
-  UpgradeNeededError,
 } from "../../replica/errors.js";
 export { type Client, connect } from "./connect.js";
 export type { Fetch, FetchResponse } from "./endpoints.js";

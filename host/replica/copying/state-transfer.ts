@@ -41,9 +41,6 @@ interface Request {
   readonly piece: number;
   /** The index of an entry that the state must include. */
   readonly index: number;
-  /** Always set: a member of the previous release sends batches and checksums only on request. */
-  readonly wantsBatch?: true;
-  readonly wantsChecksum?: true;
   /** Set if the request only keeps the transfer alive. */
   readonly isKeepAlive?: boolean;
 }
@@ -137,8 +134,7 @@ export class StateTransfer {
     let received = 0;
     const fetch = async () => {
       askedAt = runtime.now();
-      const request = { transfer, piece, index, wantsBatch: true, wantsChecksum: true } as const;
-      const { checksum, response } = await this.#fetch(peer, request, report);
+      const { checksum, response } = await this.#fetch(peer, { transfer, piece, index }, report);
       for (const each of typeof response === "string" ? [] : [response].flat())
         received = portableCrc32c(each, received);
       return (checksum ?? received) === received ? response : "later";

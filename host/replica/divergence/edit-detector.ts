@@ -59,10 +59,10 @@ export class EditDetector implements PeerSubscriber {
   }
 
   /** Forgets a difference once either member has loaded a later state. The comparison of states then takes over. */
-  learn(peer: NodeId, { code, resumedAt = 0 }: ProgramStatus): void {
+  learn(peer: NodeId, { code, resumedAt }: ProgramStatus): void {
     const loaded = Math.max(resumedAt, this.#context.interpreter.resumedAt);
     if ((this.#differences.get(peer) ?? 0) <= loaded) this.#differences.delete(peer);
-    if (code !== undefined) this.#compareSources(peer, code);
+    this.#compareSources(peer, code);
   }
 
   /** Whether two members are known to have had different outcomes. */

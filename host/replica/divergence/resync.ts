@@ -133,7 +133,7 @@ export class Resync implements PeerSubscriber {
     await this.#deciding.done;
   }
 
-  learn(peer: NodeId, { resync = NO_RESYNC }: ProgramStatus): void {
+  learn(peer: NodeId, { resync }: ProgramStatus): void {
     if (!peersToAsk(this.context).ids.includes(peer)) return;
     if (mergeOrders(this.order, resync) === resync && resync !== NO_RESYNC) this.#reportConflicts(resync);
     this.#merge(resync);
