@@ -155,8 +155,9 @@ for (const pathOf of [
   await simulate(notes(count, store), { ...options, members: 1, faults: "none" });
   assert.deepEqual(readdirSync("."), files);
 }
+const logTime = () => DateTime.now();
 const timed = await simulate(
-  notes(() => void DateTime.now()),
+  notes(() => void logTime()),
   options,
 );
 assert.match(timed.warnings[0], /"Date\.now\(\) in luxon"/);
