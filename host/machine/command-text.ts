@@ -6,7 +6,7 @@
  */
 
 import type { AnyNode } from "#included/javascript-parser";
-import { SyntaxTree } from "./bundle/syntax.js";
+import { keyOfMember, SyntaxTree } from "./bundle/syntax.js";
 import { ALWAYS_RANDOM } from "./bundle/unpinned.js";
 import type { Machine } from "./machine.js";
 
@@ -26,6 +26,8 @@ const READS: readonly (readonly [pattern: RegExp, instead: string])[] = [
   [/^Math\.random\(\)$/, "context.random()"],
   [new RegExp(`(^|\\.)(${RANDOM_NAMES.join("|")})\\(\\.*\\)$`), "context.uuid() or context.random()"],
 ];
+/** The fields of a context from which nothing is drawn: `ulid(now)` still has a random part. */
+const FIXED_FIELDS = ["now", "caller"];
 /** Matches the calls that a bundle pins. It refuses the others. */
 const PINNED_IN_BUNDLES = /Date|Math|randomUUID|dayjs|moment|uuidv4/;
 
@@ -39,10 +41,13 @@ export function findUnpinnedCommand({ commands, name: machine }: Machine): strin
       const bundle = PINNED_IN_BUNDLES.test(call) ? ", or build a bundle and give the option bundle" : "";
       // Vite reaches an import through a variable of its own.
       const shown = call.replace(/^__\w+__\./, "");
+      const rename = RANDOM_NAMES.includes(call.replace(/\(.*/, ""))
+        ? ". If it is your own deterministic function, rename it"
+        : "";
       return (
         `command "${name}" of machine "${machine}" calls ${shown}, which gives another value on ` +
         `each member and after a restart: use ${instead}${bundle}. If the value reaches neither the state nor the ` +
-        "result, as in a log line, move the call into a function outside the command"
+        `result, as in a log line, move the call into a function outside the command${rename}`
       );
     }
   }
@@ -61,20 +66,36 @@ function parseFunction(text: string): SyntaxTree | undefined {
   return undefined;
 }
 
-/** The qualified names of the calls that leave a command. One that gets the command's context can draw from that. */
+/** The qualified names of the calls that leave a command, except those that it gives a source of random values. */
 function outsideCalls(tree: SyntaxTree): string[] {
   const nodes = [...tree.nodes.keys()];
   // The walk reaches the outermost function last.
-  const context = nodes.filter((node) => "params" in node).at(-1)?.params[2];
+  const [state, , context] = nodes.filter((node) => "params" in node).at(-1)?.params ?? [];
   const names = (context ? tree.nodesIn(context) : []).flatMap((node) => ("name" in node ? node.name : []));
-  const usesContext = (argument: AnyNode) => {
-    const value = tree.resolve(argument);
-    const root = value.type === "MemberExpression" ? value.object : value;
-    return [argument, root].some((node) => node.type === "Identifier" && names.includes(node.name));
-  };
+  const sources = names.filter((name) => !FIXED_FIELDS.includes(name));
+  // The state may hold a seed. A field of it could also be a mere bound or length.
+  const isState = (node: AnyNode) =>
+    node.type === "Identifier" && state?.type === "Identifier" && node.name === state.name;
   return nodes
     .filter((node) => node.type === "CallExpression" || node.type === "NewExpression")
-    .filter((call) => !call.arguments.some(usesContext))
+    .filter((call) => !call.arguments.some(isState) && !dependsOn(tree, call, sources))
     .map((call) => tree.nameOf(call))
     .filter((name) => !name.startsWith("?"));
+}
+
+/** Whether an expression uses one of these variables, also through others. Reading a fixed field does not count. */
+function dependsOn(tree: SyntaxTree, expression: AnyNode, names: readonly string[]): boolean {
+  const expressions = new Set([expression]);
+  for (const each of expressions) {
+    const nodes = tree.nodesIn(each);
+    const fixed = nodes.flatMap((node): AnyNode[] =>
+      node.type === "MemberExpression" && FIXED_FIELDS.includes(keyOfMember(node)) ? [node.object] : [],
+    );
+    for (const node of nodes) {
+      if (node.type !== "Identifier" || fixed.includes(node)) continue;
+      if (names.includes(node.name)) return true;
+      expressions.add(tree.resolve(node));
+    }
+  }
+  return false;
 }

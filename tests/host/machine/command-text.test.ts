@@ -32,12 +32,27 @@ it.each([
 });
 
 it.each([
+  "order: (state, input, context) => ulid(context.now)",
+  "order: (state, input, { now }) => uuidv7({ msecs: now })",
+  "order(state, input, context) { const { now: time, caller } = context; return ulid(time + caller.delay); }",
+  "order: (state) => randomInt(state.players.length)",
+  "order: ({ players }) => randomInt(players)",
+  "order(state, input, context) { let size = [size]; return nanoid(size); }",
+])("finds the draw in %s, whose arguments are no source of random values", (method) => {
+  expect(findUnpinnedCommand(machineWith(method))).toContain("If it is your own deterministic function, rename it");
+});
+
+it.each([
   "order() { /* not Date.now() */ } // nor Math.random()\n",
   "order: () => ['Date.now()', \"randomUUID()\", `Math.random()`, /new Date()/]",
   "order: (state, input, { now, random }) => [new Date(now), Date.UTC(2030), Date.parse(input), random()]",
   "order: (state, Date) => [Date.now(), state.randomUUID(), myDate.now(), Math.max(1)]",
   "order: (state, input, context) => [randomInt(context, 6), randomInt(context.random, 6)]",
   "order: (state, input, { random }) => randomInt(random, 6)",
+  "order: (state, input, context) => [randomInt(context.random(), 6), randomInt(() => context.random(), 6)]",
+  "order: (state, input, { random }) => uuidv4({ rng: () => bytesOf(random) })",
+  "order(state, input, { index }) { const dice = seeded(index); return [randomInt(dice, 6), dice.randomInt(6)]; }",
+  "order: (state) => [randomInt(state, 6), nanoid(state)]",
   "order: () => log('ordered')",
   "order: Math.max.bind(Math)",
 ])("accepts %s", (method) => {
