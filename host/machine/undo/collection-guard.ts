@@ -7,7 +7,7 @@
  * method only when it needs it. Invariant: a Set without the method holds no objects and hides no members.
  */
 
-import { admit, Guard, isObject, Link, type Run } from "./guard.js";
+import { admit, current, Guard, isObject, Link, type Run } from "./guard.js";
 import { type Table, TableEdits } from "./table-edits.js";
 
 export type Collection = Map<unknown, unknown> | Set<unknown>;
@@ -30,6 +30,8 @@ export class CollectionGuard extends Guard<Collection, TableEdits> implements Ta
   readonly #kind: CollectionKind;
   readonly #isMap: boolean;
   #hasIterator = false;
+  /** The id of the last run that has reached the collection. */
+  #enteredIn = 0;
 
   constructor(raw: Collection, kind: CollectionKind) {
     super(raw);
@@ -49,8 +51,11 @@ export class CollectionGuard extends Guard<Collection, TableEdits> implements Ta
   }
 
   override enter(): object {
-    // An earlier handler has frozen the Set, and it may yet need its iterator.
-    if (!this.#hasIterator && this.edits === undefined && !Object.isExtensible(this.view)) this.#makeView();
+    const { run } = current;
+    if (run === undefined || run.id === this.#enteredIn) return this.view;
+    this.#enteredIn = run.id;
+    // An earlier handler has frozen the view. Immer then also replaces the methods that write.
+    if (!Object.isExtensible(this.view)) this.#makeView();
     return this.view;
   }
 
@@ -139,6 +144,7 @@ export class CollectionGuard extends Guard<Collection, TableEdits> implements Ta
     if (!Object.isExtensible(raw)) this.view = Reflect.construct(this.#kind.type, [items]);
     Object.defineProperties(this.view, this.#kind.methods);
     Link.set(this.view, this);
+    this.#hasIterator = false;
     if (this.#isMap || [...Set.prototype.values.call(raw)].some(isObject)) this.#addIterator();
   }
 

@@ -29,8 +29,11 @@ export interface Edits {
   checksum(): number;
 }
 
+let runs = 0;
+
 /** One call of a handler. */
 export class Run {
+  readonly id = ++runs;
   /** The guards that have edits, oldest first. */
   readonly guards: Guard[] = [];
   /** The new objects that the handler has put into guarded ones. It keeps getting them as they are, without a view. */

@@ -122,6 +122,22 @@ describe("the state", () => {
   });
 });
 
+describe.each([new Map([[1, 1]]), new Set([1])])("%o, when a library such as Immer freezes it,", (collection) => {
+  const freeze = (it: object) => Object.freeze(Object.defineProperty(it, "clear", { value: thenThrow(() => 0) }));
+
+  it("keeps its identity until the handler returns", () => {
+    const state = { it: structuredClone(collection) };
+    expect(change(state, (view) => freeze(view.it) === view.it).value).toBe(true);
+  });
+
+  it("can be changed by the next command", () => {
+    const state = { it: structuredClone(collection) };
+    undoLog.read(state, (view) => void freeze((view as typeof state).it));
+    expect(change(state, ({ it }) => [it.clear(), it.size]).value).toEqual([undefined, 0]);
+    expect(state.it.size).toBe(0);
+  });
+});
+
 describe("a view", () => {
   it("is shown and compared like the object itself", () => {
     const look = (state: Shop) => {
