@@ -31,7 +31,7 @@ export class HandlerMonitor {
   took(kind: HandlerKind, name: string, ms: number): void {
     const { electionTimeout } = this.options;
     if (ms <= electionTimeout) return;
-    const subject = kind === "due" ? `due.${name}` : `${kind === "schema" ? "the schema of" : kind} "${name}"`;
+    const subject = subjectOf(kind, name);
     this.#report("slow-call", subject, () => {
       const effect = `longer than the election timeout of ${electionTimeout} ms`;
       const hint = "do less in one call, or raise capacity.electionTimeout";
@@ -48,9 +48,9 @@ export class HandlerMonitor {
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
   }
 
-  /** Reports a query that has written to a state in memory. */
-  wrote(name: string): void {
-    const subject = `query "${name}"`;
+  /** Reports a query or a timer's function that has written to a state in memory. */
+  wrote(kind: "query" | "due", name: string): void {
+    const subject = subjectOf(kind, name);
     const hint = "change it only in commands, and sort only copies";
     this.#report("stray-write", subject, () => `${subject} has changed the state, which was undone: ${hint}`);
   }
@@ -68,6 +68,10 @@ export class HandlerMonitor {
     const notice = () => ({ kind, message: describe(), frames: framesOf(error) });
     this.options.notices.throttled(`${kind} ${subject}`, this.now(), notice);
   }
+}
+
+function subjectOf(kind: HandlerKind, name: string): string {
+  return kind === "due" ? `due.${name}` : `${kind === "schema" ? "the schema of" : kind} "${name}"`;
 }
 
 /** Whether an error is one that `simulate` reports: an engine's error, or a result that is not plain data. */

@@ -206,7 +206,8 @@ export class Scheduler {
     const { rules, versions } = this.#options.interpreter;
     const bundle = versions.runningBundle;
     if (rules.isCommandOff(name, bundle) || rules.isReaderOff("due", name, bundle)) return undefined;
-    return versions.read({ kind: "due", name, bundle }, state, (view) => dueTime(versions.machine, name, view));
+    const reader = (view: unknown) => dueTime(versions.machine, name, view);
+    return versions.read({ kind: "due", name, bundle }, state, reader, () => this.#options.handlers.wrote("due", name));
   }
 
   /** Holds other commands back, applies the log, and runs a timer if due. False if the leader cannot append now. */

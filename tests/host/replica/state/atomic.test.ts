@@ -72,13 +72,16 @@ describe.each([
   });
 });
 
-it("undoes the writes of a query and of a timer's function, and names the query", async () => {
+it("undoes the writes of a query and of a timer's function, and names both", async () => {
   const { cluster, replica } = await startAt(ClusterVersion.EXACT, login());
   await cluster.settle(replica.commands.see());
   await cluster.sleep(500);
   expect(await cluster.settle(replica.queries.byName())).toEqual(["ada", "zoe"]);
   expect(await cluster.settle(replica.queries.waiting())).toEqual(["zoe", "ada"]);
-  expect(cluster.notices).toEqual([expect.stringContaining('query "byName" has changed the state, which was undone')]);
+  expect(cluster.notices).toEqual([
+    expect.stringContaining("due.see has changed the state, which was undone"),
+    expect.stringContaining('query "byName" has changed the state, which was undone'),
+  ]);
 });
 
 it("lets a migration, and a version with atomic: false, change collections that commands have used", async () => {
