@@ -47,6 +47,9 @@ import { usedBytesOf } from "./service/quota.js";
 import type { StoreService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
 
+const TIE_BREAK_HINT =
+  "that does not prove its state right, so check its data before you replace the others, and keep their directories";
+
 export class Server {
   /** Resolves with the reason when the node cannot continue. The reason has been logged. */
   readonly failed: Promise<Error>;
@@ -311,7 +314,7 @@ export class Server {
       comparedState: () => this.#machine.snapshot(),
       comparison: {
         followsSnapshots: () => false,
-        explain: () => "replace each node that serves no reads",
+        explain: () => (this.node.tieBreak === undefined ? "replace it" : TIE_BREAK_HINT),
         // Boards are never compared, so a majority of all members might never end a tie-break.
         rule: () => (this.#kind.transport === "udp" ? "majority" : "largest group"),
         decisions: decisionsIn(this.#persistence.roster),
