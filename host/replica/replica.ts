@@ -205,6 +205,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       monitor: this.operations.calls,
       keys: parts.keys,
     });
+    interpreter.calls = this.calls;
     this.commands = this.calls.commands;
     this.queries = this.calls.queries;
     this.watch = this.calls.watch;
@@ -368,14 +369,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       ...loaded,
       id: this.id,
       journal: parts.outcomes?.journal,
-      get failedActivations() {
-        return parts.record.facts.failedActivations;
-      },
+      failedActivations: () => parts.record.facts.failedActivations,
       skips: new Skips(parts.record),
       rules: new SkipRules(parts.record, parts.skipValues),
       stalls,
       responses: loaded.store.durability && parts.responses,
-      calls: () => this.calls,
       isDevelopment,
       onUnusable: (digest, error) => this.#guards.bundles?.reportUnusable(digest, error),
       mayLackCode: (version) => this.#lone.isAlone || version < (parts.record.facts.copiedVersion ?? 0),

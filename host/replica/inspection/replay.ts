@@ -82,7 +82,7 @@ export class Replay {
       storedIndex: 0,
       observer,
       journal,
-      failedActivations: Object.fromEntries(failures),
+      failedActivations: () => Object.fromEntries(failures),
       skips: new Skips({ facts: options.stored.record }),
       rules: new SkipRules({ facts: options.stored.record }),
       isProven: () => options.stored.record.isProven === true,

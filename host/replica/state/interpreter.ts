@@ -120,14 +120,12 @@ export interface InterpreterOptions extends VersionsOptions {
   readonly id?: number;
   /** The outcomes of earlier runs. */
   readonly journal?: OutcomeJournal | undefined;
-  /** The failed activations that the member's record has at present. */
-  readonly failedActivations?: Facts["failedActivations"];
+  /** The failed activations that the member's record has at present. A getter would slow every read of an option. */
+  failedActivations?(): Facts["failedActivations"];
   readonly skips?: Skips;
   readonly rules?: SkipRules;
   /** The files that keep responses across a restart. Set for a durable machine with a data directory. */
   readonly responses?: ResponseFiles | undefined;
-  /** Returns the listeners for calls. It is a function because they are made after the interpreter. */
-  calls?(): CallListeners;
   /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
   readonly acceptsEdit?: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
   /** Called when an activation has been applied. `before` has the cluster version at that entry. */
@@ -208,6 +206,8 @@ export class Interpreter {
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
   deduplication = new Deduplication();
+  /** The listeners for calls. A running replica sets them, because they are made after the interpreter. */
+  calls: CallListeners | undefined;
   identity = NO_IDENTITY;
   /** The index of the last entry that was applied. */
   index = 0;
@@ -237,10 +237,6 @@ export class Interpreter {
     this.rules = options.rules ?? new SkipRules({ facts: {} });
     this.resumedAt = options.storedIndex;
     this.hasFirstState = options.store.durability?.isolation?.isFirstState() === true;
-  }
-
-  get #calls(): CallListeners | undefined {
-    return this.#options.calls?.();
   }
 
   /** The active release, as users are told it. `versions` is ahead of it while a migration runs, which may fail. */
@@ -349,7 +345,7 @@ export class Interpreter {
     if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, this.#originOf(entry, index));
     if (entry.kind === EntryKind.REGISTER) {
       this.#sessions.register(index, this.#time);
-      this.#notifications.push(() => this.#calls?.registered(body, index));
+      this.#notifications.push(() => this.calls?.registered(body, index));
     } else if (entry.kind === EntryKind.IDENTIFY) {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
@@ -358,7 +354,7 @@ export class Interpreter {
       this.versions.raise(checkClusterVersion(body as number), randomKeyOf(entry));
       if (this.versions.clusterVersion > before) this.#options.onRaised?.(index);
       this.#options.onClusterVersion?.(this.versions.clusterVersion);
-      this.#notifications.push(() => this.#calls?.submitter.activated());
+      this.#notifications.push(() => this.calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
 
@@ -391,12 +387,11 @@ export class Interpreter {
     this.#assertOrder();
     this.completedIndex = this.index;
     this.journal.flush();
-    if (this.#notifiedAt !== this.changedAt) this.#calls?.changed();
+    if (this.#notifiedAt !== this.changedAt) this.calls?.changed();
     this.#notifiedAt = this.changedAt;
     for (let next = this.#notifications.shift(); next !== undefined; next = this.#notifications.shift()) {
       if (typeof next === "function") next();
-      else
-        this.#calls?.submitter.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
+      else this.calls?.submitter.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
     }
   }
 
@@ -489,7 +484,7 @@ export class Interpreter {
     this.deduplication = deduplication;
     this.skips.load(head.index, head);
     this.rules.load(head.index, skipRules);
-    this.#calls?.submitter.restored(sessions);
+    this.calls?.submitter.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
     if (isNeeded) this.#options.onLoaded?.(head.versions.stateVersion);
     this.notify();
@@ -518,7 +513,7 @@ export class Interpreter {
 
   #activate(activation: Activation, origin: Origin): MaybePromise<void> {
     const { index } = origin;
-    const failure = this.#options.failedActivations?.[index];
+    const failure = this.#options.failedActivations?.()?.[index];
     if (failure === "cancelled") return this.skipActivation(index);
     // A store that was copied from a peer holds the activation already.
     if (failure !== undefined && index > this.#storedIndex)
@@ -535,7 +530,7 @@ export class Interpreter {
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
       this.#formerRelease = undefined;
-      this.#notifications.push(() => this.#calls?.submitter.activated());
+      this.#notifications.push(() => this.calls?.submitter.activated());
       this.#notifications.push(() => this.#options.onActivated?.(before, index));
       // Other code may give other results to live queries and timers.
       if (changesState || (index > this.#storedIndex && this.versions.bundle !== before.bundle)) this.#replaced(index);
@@ -615,7 +610,7 @@ export class Interpreter {
     this.changedAt = index;
     // A resync may bring another state at the index of the last change.
     this.#notifiedAt = 0;
-    this.#calls?.watches.replaced();
+    this.calls?.watches.replaced();
     // Before the founding, the state is a placeholder.
     if (this.versions.version > 0) observer?.replaced?.(index, store.state, this.versions.machine.version);
     this.#notifications.push(() => onChange()?.(index));
@@ -640,7 +635,7 @@ export class Interpreter {
   }
 
   #refuse({ sequence, session }: Entry, reason: "evicted" | "withdrawn"): void {
-    this.#notifications.push(() => this.#calls?.submitter[reason](session, sequence));
+    this.#notifications.push(() => this.calls?.submitter[reason](session, sequence));
   }
 
   /** Runs a command with a key or a client's session, unless it has come through another member before. */
@@ -648,9 +643,9 @@ export class Interpreter {
     const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion, this.#isOff(entry));
     if ("response" in decision) {
       keepInSession(decision.response);
-      if (entry.session === this.#calls?.submitter.session)
+      if (entry.session === this.calls?.submitter.session)
         this.#notifications.push(() =>
-          this.#calls?.submitter.completed(entry.sequence, decodeOutcome(decision.response)),
+          this.calls?.submitter.completed(entry.sequence, decodeOutcome(decision.response)),
         );
       return;
     }
@@ -702,7 +697,7 @@ export class Interpreter {
     }
     const input = decodeData(entry.body);
     const origin = this.#originOf(entry, index);
-    const handlers = this.#calls?.handlers;
+    const handlers = this.calls?.handlers;
     let runs = 0;
     let begun = 0;
     let blockedMs = 0;
@@ -776,11 +771,11 @@ export class Interpreter {
     const { checksum, own, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
-    this.#calls?.watches.applied(entry, response);
+    this.calls?.watches.applied(entry, response);
     // An earlier run has reported the errors that a replay meets.
     if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
-      this.#calls?.handlers.threw("command", entry.name, own.error);
-    if (entry.session === this.#calls?.submitter.session)
+      this.calls?.handlers.threw("command", entry.name, own.error);
+    if (entry.session === this.calls?.submitter.session)
       this.#notifications.push({ sequence: entry.sequence, execution });
     observer?.applied?.(this.#describe(entry, index, response), store.state);
     const listener = onChange();
