@@ -141,7 +141,7 @@ export class ProgramGuards {
     });
     this.edits = new EditDetector(context, this.previous, platforms);
     this.verdicts = new Verdicts(context, monitor, this.edits, options.compares);
-    this.resync = new Resync(context, monitor, replacement, this.edits, options.files);
+    this.resync = new Resync(context, monitor, replacement, this.edits, options.files, options.onChecked);
     this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
     this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
   }

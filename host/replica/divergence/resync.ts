@@ -76,6 +76,8 @@ export class Resync implements PeerSubscriber {
     private readonly replacement: StateReplacement,
     private readonly edits: EditDetector,
     private readonly files: Pick<ReplicaParts, "disk" | "writeBackup">,
+    /** Called when the order has changed, and with it perhaps whether this member is corrupt. */
+    private readonly onOrder: () => void,
   ) {
     this.#isChosen = this.order.unsaved.includes(context.id);
   }
@@ -168,6 +170,7 @@ export class Resync implements PeerSubscriber {
     // Without a digest, all members copy the source, and no comparison can confirm that.
     if (!this.context.interpreter.versions.isComparable) this.context.node.clearAlarm();
     this.check();
+    this.onOrder();
   }
 
   /** Starts the work that the resync order asks of this member. Call this regularly, and when the leader changes. */

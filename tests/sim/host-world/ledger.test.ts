@@ -75,6 +75,7 @@ describe("a world of replicas", () => {
     ["mix-up", {}, ["mix-ups refused"]],
     ["split:10,kill,power,snapshot,drop", {}, ["split members stopped", "notice: resynced", "resyncs overruled"]],
     ["split:10", {}, ["sources of resyncs replaced"]],
+    ["split:10", {}, ["corrupt leaders with a lagging member", "members that have missed a tie-break"]],
     ["split:10", { bundles: "founded" }, ["lasting causes removed: a setting", "lasting causes removed: a bundle"]],
     ["deploy:10,snapshot", { bundles: "founded" }, ["notice: snapshot-damaged"]],
     ["skip,kill,power,partition", {}, ["wrong indexes refused", "retries of skipped commands refused"]],

@@ -7,7 +7,6 @@
 
 import { MemberRole } from "../../../../host/core/abi.js";
 import type { LedgerHost } from "../host.js";
-import { mayLoseWrites } from "../settings.js";
 import { mend } from "./resyncs.js";
 import { drift } from "./splits.js";
 import type { Task } from "./task.js";
@@ -70,18 +69,21 @@ async function breakTie(task: Task, absent: LedgerHost): Promise<void> {
   await compareUntil(task, () => losers().length === present.length - 1);
   await world.sleep(SAVING_MS);
   const [winner] = present.filter((host) => !losers().includes(host));
-  const isDecided = losers().length === present.length - 1 && winner?.up !== undefined && absent.isKeptDown;
+  const isKept = losers().length === present.length - 1 && present.every(hasSavedRecord) && absent.isKeptDown;
   if (random.oneIn(3)) await compactLogs(task);
   for (const host of present) if (random.oneIn(3)) host.stayDown(random.below(PATIENCE_MS));
   absent.stayDown(0);
-  // A disk may lose the verdict, and a copy for a new member may bring about a majority.
-  const { faults, replicas } = world.settings;
-  const isKept = isDecided && !mayLoseWrites(world.settings) && !faults.has("slow") && replicas.isAimed !== true;
+  // A copy for a new member may bring about a majority.
   const rival = () => world.members.find((host) => host !== winner && host.up?.isReady === true);
   const hasRival = () => isKept && wasStable() && rival() !== undefined;
   if (await task.until("the members to meet again", hasRival, 2 * PATIENCE_MS))
     world.violate("verdicts", `member ${winner?.id} has won a tie-break, and member ${rival()?.id} serves`);
   if (isKept) world.probe("members that have missed a tie-break");
+}
+
+function hasSavedRecord({ up }: LedgerHost): boolean {
+  const record = up?.operations.parts.record;
+  return record !== undefined && record.facts === record.durableFacts;
 }
 
 function compareUntil(task: Task, isDecided: () => boolean): Promise<boolean> {

@@ -300,6 +300,18 @@ describe("a member that a majority has found wrong", () => {
     expect(await cluster.answers()).toBe("a a a");
   });
 
+  it("gives up the calls that it took as the source of a resync, as soon as another source replaces it", async () => {
+    const cluster = await new Cluster(notes, "aab").run();
+    await cluster.diverge("tell");
+    await cluster.isolate(3);
+    await cluster.resync(3);
+    const call = cluster.member(3).commands["idle"]?.(undefined, { timeout: Number.POSITIVE_INFINITY });
+    const ending = Promise.resolve(call).then(() => "acknowledged", String);
+    await cluster.resync(1);
+    cluster.isolated.clear();
+    expect(await cluster.settle(ending)).toContain("differs");
+  });
+
   it("is corrupt exactly while its standing says so, also as the source of a resync", async () => {
     const cluster = await new Cluster(notes, "aab").run();
     await cluster.diverge("tell");
