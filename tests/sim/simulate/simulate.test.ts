@@ -62,7 +62,7 @@ describe("a bug", () => {
       queries: { next: ({ added, sent }) => (sent < added ? sent + 1 : undefined) },
     });
     const run = simulate(queue, {
-      seed: 235357767408953,
+      seed: 2,
       runs: 1,
       generate: { add: () => undefined },
       outside: (): number[] => [],
