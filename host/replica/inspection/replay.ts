@@ -13,7 +13,7 @@ import type { BundleCode } from "../state/bundles.js";
 import { drawRandomKey, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, encodeActivation } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
-import { OutcomeJournal } from "../state/outcome-journal.js";
+import { isSameOutcome, OutcomeJournal } from "../state/outcome-journal.js";
 import { SkipRules } from "../state/skip-rules.js";
 import { Skips } from "../state/skips.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
@@ -47,7 +47,7 @@ class ComparingJournal extends OutcomeJournal {
 
   override record(entry: Entry, index: number, checksum: number): void {
     const recorded = this.recorded.find(entry, index);
-    this.isLastSame = recorded === undefined ? undefined : recorded === checksum;
+    this.isLastSame = recorded === undefined ? undefined : isSameOutcome(recorded, checksum);
   }
 }
 

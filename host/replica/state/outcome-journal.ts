@@ -77,9 +77,9 @@ export function withWrites(result: number, writes: number | undefined): number {
   return (result & ~WRITES) | (writes === undefined ? 0 : scramble(result ^ writes) & WRITES || 1);
 }
 
-/** Whether two checksums differ only because one of them does not know the writes. They then count as equal. */
-function lacksOnlyWrites(one: number, other: number): boolean {
-  return haveOneResult(one, other) && ((one & WRITES) === 0 || (other & WRITES) === 0);
+/** Whether two checksums are equal, or differ only because one of them does not know the writes. */
+export function isSameOutcome(one: number, other: number): boolean {
+  return one === other || (haveOneResult(one, other) && ((one & WRITES) === 0 || (other & WRITES) === 0));
 }
 
 /** Whether two checksums of {@link withWrites} have the same result. A small checksum is one of the constants above. */
@@ -142,7 +142,7 @@ export class OutcomeJournal {
    */
   record(entry: Entry, index: number, checksum: number, isStored = true): void {
     const recorded = this.find(entry, index);
-    if (recorded !== undefined && recorded !== checksum && !lacksOnlyWrites(recorded, checksum)) {
+    if (recorded !== undefined && !isSameOutcome(recorded, checksum)) {
       const isInWrites = haveOneResult(recorded, checksum) && (recorded ^ checksum) !== UNDONE;
       throw new ChangedOutcomeError(entry.name, index, isInWrites);
     }
@@ -232,11 +232,7 @@ export class OutcomeJournal {
     for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
       const own = this.#offsetOf(index);
       const checksums: [number, number] = [theirs.getInt32(at, true), this.#view.getInt32(own, true)];
-      if (
-        tagAt(theirs, at) === tagAt(this.#view, own) &&
-        checksums[0] !== checksums[1] &&
-        !lacksOnlyWrites(...checksums)
-      )
+      if (tagAt(theirs, at) === tagAt(this.#view, own) && !isSameOutcome(...checksums))
         return {
           index,
           name: this.#names[index % SLOTS],

@@ -129,7 +129,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-replay-ignores-outcomes",
     rule: "A replay that changes a recorded outcome stops.",
     file: "host/replica/state/outcome-journal.ts",
-    text: "recorded !== undefined && recorded !== checksum",
+    text: "recorded !== undefined && !isSameOutcome(recorded, checksum)",
     instead: "false",
     ...FOUND_BY_REPLICAS,
   },
