@@ -14,6 +14,7 @@ import { Attempts } from "./attempts.js";
 import type { CommandLogin } from "./command-login.js";
 import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isConstant, isTransient, isUnknownName } from "./errors.js";
+import { withinAttempt } from "./login.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
 
 /** How far a command's sequence number may be ahead of the oldest without an outcome. The cluster allows no more. */
@@ -75,12 +76,10 @@ export class ClientSession {
     // Also after a refusal, so that the session becomes idle again.
     if (!this.#isSending) void this.#sendAll();
     return new Promise((resolve, reject) => {
-      const admission = this.limits.admit(options, input.length, (reason, cause) =>
-        this.#giveUp(
-          pending,
-          new NotAppliedError(`${reason} without an outcome of "${name}" (${this.#attempts.obstacle})`, cause),
-        ),
-      );
+      const admission = this.limits.admit(options, input.length, (reason, cause) => {
+        const obstacle = login?.isPending === true ? "the option headers has not finished" : this.#attempts.obstacle;
+        this.#giveUp(pending, new NotAppliedError(`${reason} without an outcome of "${name}" (${obstacle})`, cause));
+      });
       const pending: Pending = {
         ...command,
         sequence: ++this.#sequence,
@@ -107,7 +106,13 @@ export class ClientSession {
       // The calls of one tick share a batch.
       await yieldTick(runtime);
       while (this.#renewals.length > 0) await this.#renewals.pop();
-      if (this.#pending.size === 0) break;
+      const [first] = this.#pending;
+      if (first === undefined) break;
+      // This wait is no attempt, so the command certainly has had no effect if it ends meanwhile.
+      if (first.login?.isPending === true) {
+        await withinAttempt(this.endpoints, first.login.headers);
+        continue;
+      }
       const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
       this.isRetrying = failure !== undefined;
       if (failure !== undefined) await this.#attempts.failed(failure, this.#closed.signal);

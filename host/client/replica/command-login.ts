@@ -43,6 +43,11 @@ export class CommandLogin {
     this.headers.catch(() => undefined);
   }
 
+  /** Whether the function `headers` has yet to give its first result. */
+  get isPending(): boolean {
+    return this.id === this;
+  }
+
   /** The body for a batch of this login's commands. */
   bodyOf(batch: Batch): Batch | BoundBatch {
     if (this.#state.name === "renewed") return { callerId: this.#state.callerId, batch };

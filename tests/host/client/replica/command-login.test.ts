@@ -17,7 +17,7 @@ const shop = defineMachine({
 
 describe.each(["a page", "a server"])("in %s", (place) => {
   /** A client behind a proxy. Its tokens look like "ada 1". */
-  async function start() {
+  async function start(attemptTimeout?: number) {
     const replica = await startReplica(shop);
     const site = {
       token: "ada 1",
@@ -51,10 +51,10 @@ describe.each(["a page", "a server"])("in %s", (place) => {
     };
     const headers = () => {
       if (site.token === "") throw new Error("offline");
-      return { token: site.token };
+      return site.token === "stuck" ? new Promise<never>(() => {}) : { token: site.token };
     };
     if (place === "a page") vi.stubGlobal("document", {}).stubGlobal("process", { ...process, versions: {} });
-    const client = connect<typeof shop>("http://shop.example", { fetch, headers });
+    const client = connect<typeof shop>("http://shop.example", { attemptTimeout, fetch, headers });
     vi.unstubAllGlobals();
     onTestFinished(() => {
       client.close();
@@ -122,5 +122,16 @@ describe.each(["a page", "a server"])("in %s", (place) => {
     await expect(tea).rejects.toThrow(NotAppliedError);
     await buy("jam");
     expect(await sales()).toEqual(["bob: jam"]);
+  });
+
+  it("says that a command did not run if its headers never arrive", async () => {
+    const { buy, sales, site } = await start(100);
+    await buy("tea");
+    site.token = "stuck";
+    const message = expect.stringContaining("the option headers has not finished");
+    await expect(buy("jam", { timeout: 1000 })).rejects.toMatchObject({ name: "NotAppliedError", message });
+    site.token = "bob 1";
+    await buy("rye");
+    expect(await sales()).toEqual(["ada: tea", "bob: rye"]);
   });
 });
