@@ -154,7 +154,8 @@ export function decodeOutcome(response: KeptResponse): Outcome {
   const fields = Object.entries(value as object).filter(([name]) => name !== "__proto__");
   const error = Object.assign(new Error(), Object.fromEntries(fields));
   // A new property is not enumerable, so it stays out of the checksum.
-  if (status !== ERROR_STATUSES.nothing) Object.defineProperty(error, "expose", { value: true, writable: true });
+  if (status === ERROR_STATUSES.everything || status === ERROR_STATUSES.message)
+    Object.defineProperty(error, "expose", { value: true, writable: true });
   if (status === ERROR_STATUSES.message) messageOnlyErrors.add(error);
   return { error };
 }

@@ -4,7 +4,8 @@ import * as v from "valibot";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../host/client/replica/index.js";
 import { defineMachine, InputError, type Replica, type ReplicaNotice, startReplica } from "../../../host/index.js";
-import { decodeOutcome, encodeError } from "../../../host/replica/state/outcome.js";
+import { encodeData } from "../../../host/machine/codec.js";
+import { decodeOutcome, disclosureOf, encodeError } from "../../../host/replica/state/outcome.js";
 import { checksumOf } from "../../../host/replica/state/outcome-journal.js";
 import { ADAPTERS, type Adapter, mount } from "./adapters.js";
 
@@ -131,4 +132,9 @@ it("keeps the mark out of an outcome's checksum and size, on which members that 
   const lookalike = Object.assign(new Error("taken"), { name: forbidden.name });
   expect(checksumOf({ error: forbidden })).toBe(checksumOf({ error: lookalike }));
   expect(encodeError(forbidden)).toHaveLength(encodeError(lookalike).length);
+});
+
+it("discloses nothing of a stored error whose status it does not know", () => {
+  const { error } = decodeOutcome(encodeData([6, { name: "Error", message: "taken" }])) as { error: unknown };
+  expect(disclosureOf(error)).toBe("nothing");
 });
