@@ -66,9 +66,10 @@ export function expectOneSource({ secret, tls }: { readonly secret?: unknown; re
 function refuseComments(secret: string): void {
   const lines = secret.split("\n").map((line) => line.trim());
   const hasSeveral = lines.filter((line) => line !== "").length > 1;
-  // Beside another line, a heading, a rule or a secret that is commented out needs no mark or no words.
-  const isRemark = (line: string) => beginsLikeComment(line) || /[^,\s]\s+[^,\s]/.test(line);
-  const at = lines.findIndex((line) => hasComment(line) || (hasSeveral && isRemark(line)));
+  // Beside another line, a heading, a link, a rule or a secret that is commented out needs no mark or no words.
+  const isRemark = (line: string) => beginsLikeComment(line) || /[^,\s]\s+[^,\s]|^https?:\/\//.test(line);
+  const hasMarkedPart = (line: string) => [line, ...line.split(",")].some((part) => hasComment(part.trim()));
+  const at = lines.findIndex((line) => hasMarkedPart(line) || (hasSeveral && isRemark(line)));
   if (at === -1) return;
   throw new TransportError(
     `line ${at + 1} of the secret seems to have a comment, which would count as a secret: give only the secrets, on ` +

@@ -70,6 +70,8 @@ it.each([
   ["========================================\nSECRET", 1],
   ["SECRET\n#SECRET", 2],
   ["# short\nSECRET", 1],
+  ["SECRET,# This file is generated. Do not edit it by hand.", 1],
+  ["https://wiki.example.org/operations/secrets\nSECRET", 1],
 ])("refuses the comment in %j without quoting it", (text, line) => {
   const derive = () => authoritiesOf(text.replaceAll("SECRET", secret));
   expect(derive).toThrow(new RegExp(`^line ${line} of the secret seems to have a comment[a-zA-Z ,.:]+$`));
