@@ -77,12 +77,11 @@ export async function startMachineMember(
   });
   // Emulated boards have far more RAM than a chip.
   const checkFile = (bytes: Uint8Array) => checkRoom(readMachineFile(bytes), ...likelyPools(machine.program.file));
-  const served = await serveMachine(member, name, { listen: `${LOOPBACK}:${server.http}` }, checkFile).catch(
-    async (error) => {
-      await member.stop();
-      throw error;
-    },
-  );
+  const options = { listen: `${LOOPBACK}:${server.http}`, admin: true };
+  const served = await serveMachine(member, name, options, checkFile).catch(async (error) => {
+    await member.stop();
+    throw error;
+  });
   return {
     address,
     hasLeader: () => member.node.status.leader !== 0,

@@ -124,11 +124,25 @@ it("machine serve keeps its id across a restart, and needs a token and consent b
   expect(first.node.members()).toHaveLength(2);
 });
 
+it("machine serve takes no deployment without a token, because a proxy may publish its page", async () => {
+  const { address, start } = await site();
+  const member = await start(1, { members: { 1: address(1) } });
+  const served = await serveMachine(member as unknown as Parameters<typeof serveMachine>[0], "tally", {
+    listen: address(2),
+  });
+  onTestFinished(() => served.stop());
+  const statusOf = async (method: string, path: string) => (await fetch(served.url + path, { method })).status;
+  expect(await statusOf("GET", "/v1/overview")).toBe(200);
+  expect([await statusOf("GET", "/v1/machine"), await statusOf("PUT", "/v1/deployment")]).toEqual([403, 403]);
+});
+
 it("machine deploy of a source asks before it loses values, and repeats no version", { timeout: 300_000 }, async () => {
   const { address, directory, start } = await site();
   const member = await start(1, { members: { 1: address(1) } });
   const untyped = member as unknown as Parameters<typeof serveMachine>[0];
-  const served = await serveMachine(untyped, "tally", { listen: address(2) }, () => ["too large for a chip"]);
+  const served = await serveMachine(untyped, "tally", { listen: address(2), admin: true }, () => [
+    "too large for a chip",
+  ]);
   onTestFinished(() => served.stop());
   const source = join(directory, "other.ts");
   writeFileSync(source, "let other = 0; export function up(): i32 { return ++other; }");
