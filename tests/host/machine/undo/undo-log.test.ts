@@ -178,14 +178,13 @@ describe("a view", () => {
 
 describe("code outside handlers", () => {
   it("has the runtime's structuredClone", () => {
-    const { structuredClone: before } = globalThis;
     expect(() =>
       change(
         shop(),
         thenThrow((state) => structuredClone(state)),
       ),
     ).toThrow("refused");
-    expect(globalThis.structuredClone).toBe(before);
+    expect(() => structuredClone(new Proxy({}, {}))).toThrow("could not be cloned");
   });
 
   it("meets no Set with an iterator of its own, unless one holds objects or is large and has lost a member", () => {

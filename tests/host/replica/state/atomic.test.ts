@@ -104,6 +104,8 @@ it("lets a migration, and a version with atomic: false, change collections that 
     await cluster.roll(machine, 3);
     await cluster.until(() => cluster.member(1).version === 2);
     expect(await cluster.command(1, "see")).toBe(size);
+    // A member whose migration fails would copy the state of a peer.
+    expect(cluster.told).not.toContain("only while a command runs");
     await cluster.stopAll();
   }
 });
