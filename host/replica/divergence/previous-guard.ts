@@ -222,7 +222,8 @@ export class PreviousGuard {
   async #save(): Promise<void> {
     const { record, signal } = this.context;
     while ((await this.options.replacement.dropOldState()) === undefined) if (signal.aborted) return;
-    record.update({ hasWrongState: undefined }).catch(() => undefined);
+    // Without a digest, the same wrong outcome may also have had this member outvoted.
+    record.update({ hasWrongState: undefined, isOutvoted: undefined }).catch(() => undefined);
     this.#enter("sound");
     this.options.onHealed();
   }
