@@ -153,14 +153,16 @@ export class StateComparison {
     this.#save().catch(() => undefined);
   }
 
-  /** Takes a peer's word for a tie-break that this node has missed. It then serves nothing until it is compared. */
+  /** Takes a peer's word for a tie-break that this node has missed. Unless it has won, it serves nothing for now. */
   learn(decision: Decision): void {
     const { id } = this.#options.context;
-    if (this.isCorrupt || decision.index <= this.#comparedAt || decision.winners?.includes(id) !== false) return;
+    if (this.isCorrupt || decision.index <= this.#comparedAt) return;
     // A crash may have come between the record of this very decision and the note.
     if (decision.index < (this.decision?.index ?? 0)) return;
-    this.#isRoundWanted = true;
-    this.#adopt({ ...decision, outliers: [id], disputed: [] });
+    const hasWon = decision.winners?.includes(id) === true;
+    this.#isRoundWanted ||= !hasWon || this.decision === undefined;
+    if (hasWon) this.#decide(decision);
+    else this.#adopt({ ...decision, outliers: [id], disputed: [] });
   }
 
   /** Leads or follows a comparison when one is due. Call this about once a second. */
@@ -194,8 +196,9 @@ export class StateComparison {
   async #lead(): Promise<void> {
     const { context, handOver, policy } = this.#options;
     if (this.#isDue()) await this.#round();
-    // A corrupt member that has missed its verdict would serve until the next round.
-    else if (this.#announcement !== undefined) this.#announce(this.#announcement, this.result.outliers);
+    // Until the next round, a member that has missed its verdict would serve, or pass off a tie-break as certain.
+    else if (this.#announcement !== undefined)
+      this.#announce(this.#announcement, sortedIds(this.result.outliers, this.decision?.largestGroup ?? []));
     // Its responses to writes come from the wrong state. A replica picks its successor itself.
     if (!this.isCorrupt || context.core.role !== Role.LEADER || policy?.isCorrupt !== undefined) return;
     const isVoter = (id: NodeId) => (context.core.rolesOf(id) & MemberRole.VOTER) !== 0;

@@ -48,9 +48,12 @@ export class Verdicts implements PeerSubscriber {
     return this.context.interpreter.versions.machine.digest?.isImplicit === true ? "report" : "majority";
   }
 
-  /** Whether this member has no digest, and a majority has had another outcome. */
+  /** Whether this member has no digest, a majority has had another outcome, and no resync has just chosen it. */
   get isOutvoted(): boolean {
-    return this.context.record.facts.isOutvoted === true && this.#judgesOutcomes;
+    const { id, record } = this.context;
+    const { isOutvoted, resync } = record.facts;
+    if (isOutvoted !== true || !this.#judgesOutcomes) return false;
+    return resync?.from !== id || !resync.unsaved.includes(id);
   }
 
   /** Whether the last comparison has found a difference that counts, and is not only reported. */

@@ -27,7 +27,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
     ["ends-with-its-leader", "Outliers stay so while the member that serves is away.",
       COMPARISON, "sortedIds(outliers, noted)", "sortedIds(outliers, noted.slice(0, 0))"],
-    ["is-sent-once", "The leader repeats a verdict.", COMPARISON, "(this.#announcement, this.result.outliers)", "(this.#announcement, [])"],
+    ["is-sent-once", "The leader repeats a verdict.", COMPARISON, "sortedIds(this.result.outliers, this.decision", "sortedIds([], this.decision"],
     ["passes-the-lead-around", "A wrong leader hands over only to a better member.",
       COMPARISON, " || policy?.isCorrupt !== undefined", " || policy === null"],
     ["sends-a-corrupt-snapshot", "A corrupt member sends no snapshot.",

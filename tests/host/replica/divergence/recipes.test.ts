@@ -209,7 +209,15 @@ describe("a migration that fails on the data", () => {
     const cluster = new Cluster(2);
     const run = async (_: Store, work: () => unknown) => work();
     const store = {
-      [ISOLATION]: { announce() {}, pin() {}, batch: run, read: run, isFirstState: () => false, release: () => "" },
+      [ISOLATION]: {
+        announce() {},
+        pin() {},
+        followRules() {},
+        batch: run,
+        read: run,
+        isFirstState: () => false,
+        release: () => "",
+      },
       async *snapshot(_: Store, resume: () => void) {
         resume();
         for (let piece = 0; piece < 10 * seconds; piece++) {
@@ -259,6 +267,8 @@ it("contradictory statuses of a peer trip no assertion", async () => {
     const index = node.status.lastIndex + random.below(5) - 2;
     const status = {
       release: { version: 1, commands: [] },
+      code: { version: 1, sources: new Map(), index: 0 },
+      resumedAt: 0,
       resync: { term: 1, number, from: random.pick([1, 2, 3, 9]), differing: some(), unsaved: some() },
       failedActivations: { [index]: random.pick(["failed", "stands", "cancelled"]) },
       skipVerdicts: { [`${index}.1`]: random.pick(["off", "open", "finished"]) },

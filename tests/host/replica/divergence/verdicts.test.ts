@@ -236,9 +236,12 @@ describe("a verdict without a majority", () => {
     expect([await cluster.answers(), await cluster.command(2, "add")]).toEqual(["- b -", 2]);
   });
 
-  it("is not confirmed by a copy of its winner's snapshot, until a resync chooses that", async () => {
+  it.each([false, true])("is not confirmed by a snapshot of its winner, which may miss it: %s", async (isMissed) => {
     const cluster = await new Cluster(notes, "abb").run();
     await cluster.stop(3);
+    await cluster.until(() => cluster.member(1).isReady);
+    if (!cluster.member(2).isLeader) await cluster.settle(cluster.member(1).node.transfer(2));
+    cluster.drops = (_, to, bytes) => isMissed && to === 1 && Buffer.from(bytes).includes('"nothing"');
     await cluster.diverge("tell");
     await cluster.sleep(5000);
     await cluster.compact(1);
