@@ -132,7 +132,13 @@ async function mutantsOf(files, root) {
   const entry = join(root, "sim/mutants/hosts.ts");
   if (!existsSync(entry)) return [];
   const { build } = await import("esbuild");
-  const { outputFiles } = await build({ entryPoints: [entry], bundle: true, format: "esm", write: false });
+  const { outputFiles } = await build({
+    entryPoints: [entry],
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    write: false,
+  });
   /** @type {{ HOST_MUTANTS: readonly import("../../../sim/mutants/mutant.js").HostMutant[] }} */
   const { HOST_MUTANTS } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0]?.text ?? "")}`);
   return HOST_MUTANTS.filter((mutant) => [mutant, ...(mutant.also ?? [])].some(({ file }) => files.includes(file)));
