@@ -15,6 +15,7 @@ function machineWith(method: string): Machine {
 it.each([
   ["Date.now()", "context.now, or build a bundle"],
   ["new Date", "context.now"],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is the source text of a command.
   ["`at ${new globalThis.Date().toISOString()}`", "context.now"],
   ["input.at ?? Date()", "context.now"],
   ['["//", Date /* the clock */ ["now"] ( )]', "context.now"],

@@ -45,7 +45,7 @@ describe("calls over HTTP", () => {
     const first = await call();
     expect(first).toMatchObject({ status: 409, thrown: { name } });
     expect(await call()).toEqual(first);
-    expect(await post("queries/count")).toMatchObject({ result: 1 });
+    expect(await post("queries/count")).toMatchObject({ result: 0 });
   });
 
   it("keep bad requests out of the log", async () => {

@@ -165,6 +165,8 @@ describe("a state", () => {
 
   const hoard = defineMachine({
     name: "hoard",
+    // The undo log would refuse a function before any snapshot.
+    atomic: false,
     initial: () => ({ items: [] as unknown[] }),
     commands: {
       grow: (state, count: number) => state.items.push(...Array.from({ length: count }, (_, at) => ({ at }))),

@@ -193,14 +193,14 @@ test("a command that throws is undone, and no other", async () => {
   await Promise.all([
     commands.exec("INSERT INTO orders VALUES (1)"),
     assert.rejects(commands.exec("BEGIN; DELETE FROM orders; COMMIT; DROP TABLE orders; VACUUM; typo"), /typo/),
-    assert.rejects(commands.unsendable(), /has taken effect/),
+    assert.rejects(commands.unsendable(), /was undone/),
     assert.rejects(commands.later("DELETE FROM orders; typo"), /typo/),
   ]);
   const { lastIndex } = replica.node.status;
   await replica.stop();
   const file = new Database(fileIn(data));
   const stored = [value(file, "SELECT count(*) FROM orders"), value(file, "SELECT entry FROM metalraft_applied")];
-  assert.deepEqual(stored, [4, lastIndex]);
+  assert.deepEqual(stored, [3, lastIndex]);
 });
 
 test("atomic without a new version counts as an edit", async () => {

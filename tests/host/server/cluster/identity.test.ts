@@ -49,9 +49,9 @@ test("the data directory is closed to older releases, and one of a newer release
   await nodes.stop(1);
   const record = JSON.parse(readFileSync(file, "utf8"));
   // Older releases take only "tcp" and "udp".
-  expect(record).toMatchObject({ clusterVersion: 4, transport: expect.stringContaining("start the newer release") });
-  writeFileSync(file, JSON.stringify({ ...record, clusterVersion: 5 }));
-  await expect(nodes.start(1)).rejects.toThrow("has cluster version 5, and this release knows up to 4");
+  expect(record).toMatchObject({ clusterVersion: 5, transport: expect.stringContaining("start the newer release") });
+  writeFileSync(file, JSON.stringify({ ...record, clusterVersion: 6 }));
+  await expect(nodes.start(1)).rejects.toThrow("has cluster version 6, and this release knows up to 5");
 });
 
 test("the log has the identity: a node that has lost it from node.json gets it back", async () => {
