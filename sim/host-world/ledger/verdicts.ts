@@ -20,6 +20,11 @@ interface Host {
 /** By replica, the last comparison that it has taken part in, and the state that it really had there. */
 const judged = new WeakMap<RunningReplica, { readonly round: string; readonly state: string }>();
 
+/** A member that waits for the copy of a resync runs no call on its old state. */
+function serves({ node, operations }: RunningReplica): boolean {
+  return !node.isCorrupt && operations.standing.name !== "copying";
+}
+
 /** Checks each verdict that a member's node receives, and each snapshot that it sends. */
 export function watchVerdicts(
   world: Pick<World, "probe" | "violate"> & { readonly members: readonly Host[] },
@@ -40,12 +45,12 @@ export function watchVerdicts(
     const { isProven, resync } = up.operations.parts.record.facts;
     const { disputed = [], largestGroup } = up.node.health.corruption ?? {};
     // The members of a cluster that began with an earlier release may all serve.
-    if (up.node.isCorrupt || (disputed.length > 0 && isProven !== true)) return void judged.delete(up);
+    if (!serves(up) || (disputed.length > 0 && isProven !== true)) return void judged.delete(up);
     const own = { round: `${view.index}/${compared}/${differing}/${resync?.number}`, state: stateOf(view) };
     judged.set(up, own);
     if (largestGroup !== undefined) world.probe("verdicts without a majority");
     for (const other of world.members) {
-      const theirs = other.up?.node.isCorrupt === false ? judged.get(other.up) : undefined;
+      const theirs = other.up !== undefined && serves(other.up) ? judged.get(other.up) : undefined;
       if (theirs?.round === own.round && theirs.state !== own.state)
         world.violate("verdicts", `members ${id} and ${other.id} were compared, and serve different states`);
     }

@@ -140,7 +140,8 @@ function isStuck(source: LedgerHost): boolean {
 /** Whether members wait for an earlier resync that only a new order can end. */
 function hasStuckOrder({ members }: Task["world"]): boolean {
   const sources = members.map(({ up }) => up?.operations.parts.record.facts.resync?.from);
-  return members.some((host) => sources.includes(host.id) && host.up === undefined && isStuck(host));
+  const cannotSend = (host: LedgerHost) => (host.up === undefined ? isStuck(host) : isStarved({ members }, host.up));
+  return members.some((host) => sources.includes(host.id) && cannotSend(host));
 }
 
 /** Orders a resync, and waits until it is done. Returns its source, or undefined if the operator changed that. */

@@ -361,6 +361,25 @@ describe("on a store without a digest", () => {
   });
 });
 
+it("a query that is still running when its member loses a tie-break gives no result", async () => {
+  const files = ledgers();
+  let finish = (_: string) => {};
+  const define = (setting: string) =>
+    shop(files, undefined, {
+      commands: { note: ({ added }: { added: string[] }) => void added.push(setting) },
+      queries: { slow: () => new Promise((resolve) => (finish = resolve)) },
+      digest: ({ file }: { file: Ledger }) => file.lines.join(),
+    }) as Machine;
+  const cluster = await new Cluster(define, "abc").run();
+  await cluster.diverge("note");
+  const slow = cluster.member(cluster.leading.id === 3 ? 2 : 3);
+  const ending = Promise.resolve(slow.queries["slow"]?.()).catch((error: unknown) => error);
+  await cluster.sleep(100);
+  await cluster.compare();
+  finish("its own state");
+  expect(await cluster.settle(ending)).toBeInstanceOf(CorruptError);
+});
+
 it("the notice names the members that agree, the fields that differ, and the causes in order", async () => {
   const counter = (setting: string) =>
     defineMachine({
