@@ -1,7 +1,7 @@
 /** Unpacks the data of a release, and starts replicas on it. archives/README.md describes the data. */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished } from "vitest";
 import type { Machine, Replica, ReplicaNotice, ReplicaOptions } from "../../../host/index.js";
@@ -28,6 +28,12 @@ export class Archive extends Project {
   expected<T>(part: string): T {
     const parts: Record<string, T> = JSON.parse(readFileSync(this.path("expected.json"), "utf8"));
     return parts[part] ?? expect.unreachable(`expected.json lacks ${part}`);
+  }
+
+  /** The extensions of the snapshot files below a directory, each once. */
+  snapshotExtensions(directory: string): string[] {
+    const names = readdirSync(this.path(directory), { recursive: true, encoding: "utf8" });
+    return [...new Set(names.flatMap((name) => /snapshot-\w+\.(snap|image)$/.exec(name)?.[1] ?? []))];
   }
 
   /** Sets the date to half an hour after the recording, because keys and sessions expire, and timers become due. */

@@ -121,6 +121,39 @@ export const notes = defineDurableMachine({
   queries: { all: (db) => db.prepare("SELECT owner FROM notes").all() },
 });
 
+/** 2.0.0 kept the item of a command that threw. */
+export const shelf = defineMachine({
+  name: "shelf",
+  initial: () => ({ items: [] as unknown[] }),
+  commands: {
+    put({ items }, name: string, { random }) {
+      const count = items.push([name, random()]);
+      if (name.startsWith("broken")) throw new Error(`${name} fell`);
+      // The fields of an error from http-errors.
+      const fields = { expose: true, status: 409, statusCode: 409, code: "taken", owner: "ada" };
+      if (name.startsWith("taken")) throw Object.assign(new Error(`${name} is there`), fields);
+      return count;
+    },
+  },
+  queries: { all: ({ items }) => items },
+});
+
+/** 2.0.0 drew each of the 20 values singly, and kept the rows of a command whose result was not plain data. */
+export const lottery = defineDurableMachine({
+  name: "lottery",
+  ...sqliteStore(openDatabase),
+  migrations: ["CREATE TABLE lots (name TEXT, drawn TEXT)"],
+  commands: {
+    draw(db, name: string): unknown {
+      const insert = db.prepare(`WITH RECURSIVE lot(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM lot WHERE n < 20)
+        INSERT INTO lots SELECT ?, CAST(random() AS TEXT) FROM lot`);
+      const { lastInsertRowid } = insert.run(name);
+      return name.startsWith("odd") ? () => name : Number(lastInsertRowid);
+    },
+  },
+  queries: { all: (db) => rowsOf(db, "name, drawn FROM lots ORDER BY rowid") },
+});
+
 function rowsOf(db: Database, selection: string): unknown[][] {
   return db.prepare(`SELECT ${selection}`).all().map(Object.values);
 }

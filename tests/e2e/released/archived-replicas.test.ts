@@ -4,11 +4,18 @@ import { createHash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { assert, describe, expect, it } from "vitest";
 import { TIME_SLICER } from "../../../host/base/time-slicer.js";
-import { callHandler, KeyReusedError, loadMachine, type Replica } from "../../../host/index.js";
+import {
+  callHandler,
+  KeyReusedError,
+  loadMachine,
+  type Machine,
+  type Replica,
+  type ReplicaOptions,
+} from "../../../host/index.js";
 import { loadBundle } from "../../../host/machine/bundle/load.js";
 import { BETTER_SQLITE, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { Archive } from "./archive.js";
-import { desk, jobs, notes, offices, store } from "./archived-machines.js";
+import { desk, jobs, lottery, notes, offices, shelf, store } from "./archived-machines.js";
 
 const outcomeOf = (call: Promise<unknown> | undefined) =>
   call?.then(
@@ -184,3 +191,78 @@ it.for(["kept", "deleted"])(
     expect(await replicas[0]?.commands["add"]?.()).toBe(2);
   },
 );
+
+describe("2.0.0", () => {
+  interface Upgrade {
+    readonly command: string;
+    readonly options?: ReplicaOptions;
+    /** Sends further commands, and checks their outcomes. `length` is that of the recorded state. */
+    proceed(send: (input: string) => Promise<unknown> | undefined, length: number): Promise<void>;
+  }
+
+  /** Opens a part, proceeds at the newest cluster version, and restarts with the data of both releases. */
+  async function upgrade(archive: Archive, machine: Machine, part: string, { command, options, proceed }: Upgrade) {
+    const { keys, state } = archive.expected<{ keys: object; state: unknown[] }>(part);
+    const directory = part.endsWith(".backup") ? "restored" : part;
+    async function open(from: string, result: unknown): Promise<Replica[]> {
+      const replicas = await archive.start(machine, from, {
+        capacity: { electionTimeout: 300, electionJitter: 300, heartbeat: 50 },
+        ...options,
+      });
+      for (const { commands } of replicas)
+        for (const [key, outcome] of Object.entries(keys))
+          expect(await outcomeOf(commands[command]?.(key, { key }))).toEqual(outcome);
+      await expectResult(replicas, "all", result);
+      return replicas;
+    }
+    const replicas = await open(part, state);
+    // The files get their new names when the cluster version has risen.
+    await expect.poll(() => archive.snapshotExtensions(directory)).toEqual(["image"]);
+    await proceed((input) => replicas[0]?.commands[command]?.(input), state.length);
+    const later = await replicas[0]?.queries["all"]?.();
+    await Promise.all(replicas.map((replica) => replica.stop()));
+    await open(directory, later);
+  }
+
+  it.each(["shelf", "shelf.backup"])("%s keeps the items of commands that threw, and undoes the next", (part) =>
+    upgrade(new Archive("2.0.0"), shelf, part, {
+      command: "put",
+      async proceed(put, length) {
+        await expect(put("broken again")).rejects.toThrow("broken again fell");
+        await expect(put("taken again")).rejects.toMatchObject({ code: "taken" });
+        expect(await put("new")).toBe(length + 1);
+      },
+    }),
+  );
+
+  it("its bundle stays under its rules, and keeps the item of the next command that throws", async () => {
+    const archive = new Archive("2.0.0");
+    const bundle = archive.path("built/shelf");
+    const { bundle: _, ...machine } = await loadBundle(bundle, { application: archive.directory });
+    await upgrade(archive, machine, "bundled", {
+      command: "put",
+      options: { bundle },
+      async proceed(put, length) {
+        await expect(put("broken again")).rejects.toThrow("broken again fell");
+        expect(await put("new")).toBe(length + 2);
+      },
+    });
+  });
+
+  it.for(["lottery", "lottery without its database", "lottery.backup"])(
+    "%s keeps its random values and the rows of a command with a bad result, and undoes the next",
+    async (title, { skip }) => {
+      skip(...WITHOUT_SQLITE);
+      const archive = new Archive("2.0.0");
+      const part = title.replace(" without its database", "");
+      if (part !== title) rmSync(archive.path(`${part}/machine`), { recursive: true });
+      await upgrade(archive, lottery, part, {
+        command: "draw",
+        async proceed(draw, length) {
+          await expect(draw("odd again")).rejects.toThrow("result is a function");
+          expect(await draw("new")).toBe(length + 20);
+        },
+      });
+    },
+  );
+});

@@ -1,5 +1,6 @@
 /** The directories and backups of key-value servers and of a group host open intact, and take further writes. */
 
+import { writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { DiskSnapshotStore, GroupHost, GroupWal, TcpTransport } from "../../../host/index.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
@@ -22,8 +23,11 @@ async function keysAt(url: string, headers?: Record<string, string>): Promise<un
   return keys.map((kv) => [kv["key"], kv["value"] ?? kv["base64"], kv["revision"], kv["created"], kv["version"]]);
 }
 
-/** Starts the members in a directory, or one server from a backup, on free ports. Returns their URLs. */
-async function serve(archive: Archive, part: string): Promise<string[]> {
+/**
+ * Starts the members in a directory, or one server from a backup, on free ports. Returns their URLs.
+ * @param started receives the processes
+ */
+async function serve(archive: Archive, part: string, started: CliProcess[] = []): Promise<string[]> {
   const port = await freePort(2 * IDS.length);
   const http = (id: number) => `127.0.0.1:${port + 2 * id - 1}`;
   const member = (id: number) => `${id}=127.0.0.1:${port + 2 * id - 2},http=${http(id)}`;
@@ -37,6 +41,7 @@ async function serve(archive: Archive, part: string): Promise<string[]> {
   const starts = (isBackup ? [1] : IDS).map(async (id) => {
     const flags = isBackup ? ["--data", "restored"] : ["--data", `${part}/${id}`, ...moved];
     const node = new CliProcess(["serve", ...flags, ...QUICK], { cwd });
+    started.push(node);
     onTestFinished(() => expect(node.stderr.match(/"event":"[^"]+"/g)?.join()).not.toMatch(DAMAGE));
     await expect.poll(() => statusOf(`http://${http(id)}/readyz`)).toBe(200);
     return `http://${http(id)}`;
@@ -105,15 +110,36 @@ it("0.3.0: servers with a roster keep their keys", async () => {
   expect(await statusOf(`${urls[0]}/v1/kv/new`, { method: "PUT", body: "x" })).toBe(200);
 });
 
-it("0.2.0: a shared log keeps its groups, except the removed one", async () => {
-  const archive = new Archive("0.2.0");
+it("2.0.0: servers keep their keys, rename their snapshots, and restart", async () => {
+  const archive = new Archive("2.0.0");
+  const recorded = archive.expected<unknown[]>("server");
+  const started: CliProcess[] = [];
+  const urls = await serve(archive, "server", started);
+  for (const url of urls) expect(await keysAt(`${url}/v1/keys`, {})).toEqual(recorded);
+  await expect.poll(() => archive.snapshotExtensions("server")).toEqual(["image"]);
+  // This request needs cluster version 5.
+  const raised = await fetch(`${urls[0]}/v1/revision`, { method: "POST", body: '{"above": 0}' });
+  const { revision }: { revision: number } = await raised.json();
+  expect(await statusOf(`${urls[0]}/v1/kv/new`, { method: "PUT", body: "x" })).toBe(200);
+  for (const node of started) node.kill("SIGKILL");
+  await Promise.all(started.map(({ ended }) => ended));
+  for (const url of await serve(archive, "server"))
+    expect(await keysAt(`${url}/v1/keys`, {})).toEqual([...recorded, ["new", "x", revision + 1, revision + 1, 1]]);
+});
+
+/**
+ * Starts the host of groups, appends a word in each recorded group, and stops it. Returns the groups of its log.
+ * @param added the words of earlier calls, and then the one to append
+ */
+async function appendToGroups(archive: Archive, added: string[]): Promise<number[]> {
   const own = { cluster: 7n, id: 1 };
   const port = await freePort();
   const wal = new GroupWal({ directory: archive.path("groups") });
   const host = new GroupHost({ ...own, wal, transport: new TcpTransport({ ...own, host: "127.0.0.1", port }) });
   await host.start();
   onTestFinished(() => host.stop());
-  expect(wal.groups.toSorted()).toEqual([1, 2, 3, 4]);
+  const groups = wal.groups.toSorted();
+  const capacity = { electionTimeout: 100, electionJitter: 50, heartbeat: 20 };
   const checks = Object.entries(archive.expected<Record<string, string[]>>("groups")).map(async ([group, recorded]) => {
     const words: string[] = [];
     const machine = {
@@ -123,10 +149,26 @@ it("0.2.0: a shared log keeps its groups, except the removed one", async () => {
     };
     const snapshots = new DiskSnapshotStore({ directory: archive.path(`groups/snapshots/${group}`) });
     const members = [{ id: 1, address: `127.0.0.1:${port}` }];
-    const node = await host.add(Number(group), { members, machine, snapshots });
+    const node = await host.add(Number(group), { members, machine, snapshots, capacity });
     await expect.poll(() => node.isLeader).toBe(true);
-    await node.propose(Buffer.from("new"));
-    expect(words).toEqual([...recorded, "new"]);
+    await node.propose(Buffer.from(added.at(-1) ?? ""));
+    expect(words).toEqual([...recorded, ...added]);
   });
   await Promise.all(checks);
+  await host.stop();
+  return groups;
+}
+
+it("0.2.0: a shared log keeps its groups, except the removed one", async () => {
+  expect(await appendToGroups(new Archive("0.2.0"), ["new"])).toEqual([1, 2, 3, 4]);
+});
+
+it("2.0.0: a host of groups keeps the names of its snapshots until it gets the mark", async () => {
+  const archive = new Archive("2.0.0");
+  await appendToGroups(archive, ["new"]);
+  expect(archive.snapshotExtensions("groups")).toEqual(["snap"]);
+  writeFileSync(archive.path("groups/no-snap-files"), "");
+  await appendToGroups(archive, ["new", "marked"]);
+  expect(archive.snapshotExtensions("groups")).toEqual(["image"]);
+  expect(await appendToGroups(archive, ["new", "marked", "renamed"])).toEqual([1, 2]);
 });
