@@ -140,6 +140,20 @@ test("administration takes the role root", async () => {
   }
 });
 
+test("only root raises the revision, and not from a page of another site", async () => {
+  const served = await ServedUsers.start();
+  await served.add("ann", ["READWRITE", "\0", "\0"]);
+  for (const value of ["old", "new"]) await served.ask("PUT", "/v1/kv/a", AS_ROOT, value);
+  const raise = (headers: Record<string, string>) => served.ask("POST", "/v1/revision", headers, '{"above": 0}');
+  const history = () => served.ask("GET", "/v1/keys?revision=2", AS_ROOT);
+  expect(await raise({})).toMatch(/^401/);
+  expect(await raise(basic("ann"))).toMatch(/^403/);
+  expect(await raise({ ...AS_ROOT, origin: "http://other.example" })).toMatch(/^403 .*another site/);
+  expect(await history()).toMatch(/^200 .*"old"/);
+  expect(await raise(AS_ROOT)).toMatch(/^200/);
+  expect(await history()).toMatch(/^410/);
+});
+
 test("a watch ends when it is no longer allowed, and the others go on", async () => {
   const served = await ServedUsers.start();
   await served.add("ann", ["READ", "a"], ["READ", "b"]);
