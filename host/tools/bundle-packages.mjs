@@ -53,7 +53,9 @@ for (const [name, sources] of Object.entries(INCLUDED)) {
     write: false,
   });
   const text = outputFiles.map((file) => file.text).join("");
-  writeFileSync(join(INCLUDED_DIRECTORY, `${name}.js`), text.includes("__require(") ? `${REQUIRE}\n${text}` : text);
+  // esbuild also gives this name to the function that runs a bundled CommonJS module, which takes no argument.
+  const callsRequire = /__require\([^)]/.test(text);
+  writeFileSync(join(INCLUDED_DIRECTORY, `${name}.js`), callsRequire ? `${REQUIRE}\n${text}` : text);
   writeFileSync(join(INCLUDED_DIRECTORY, `${name}.d.ts`), declarationsOf(sources));
   inputs.push(...Object.keys(metafile.inputs));
 }
