@@ -21,20 +21,27 @@ console.log("warnings: " + warnings.length);
 const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim", "--machine", "machine.mjs", "--runs", "1", "--jobs", "1"];
 const BLAMED = /reads (Math\.random|Date\.now)\(\), which differs.*\n {2}at .*machine\.mjs:\d+.*It takes 1 command/s;
 
-const inMemory = (body: string, value: string) => `export const machine = defineMachine({
+// A command's own text must not read the clock or randomness, so these commands call a function.
+const inMemory = (body: string, value: string) => `function keep(state, key) { ${body}; state[key] = ${value}; }
+export const machine = defineMachine({
   name: "kept",
   initial: () => ({}),
-  commands: { keep(state, key) { ${body}; state[key] = ${value}; } },
+  commands: { keep: (state, key) => keep(state, key) },
 });`;
 
-const stored = (body: string, value: string, stamp = "0") => `export const machine = defineDurableMachine({
+const stored = (
+  body: string,
+  value: string,
+  stamp = "0",
+) => `async function keep(store) { ${body}; store.value = ${value}; }
+export const machine = defineDurableMachine({
   name: "kept",
   open: () => ({ index: 0 }),
   appliedIndex: ({ index }) => index,
   async transaction(store, index, apply) { await apply(); store.index = index; },
   snapshot: (store) => [Buffer.from(JSON.stringify({ ...store, stamp: ${stamp} }))],
   restore: (_, snapshot) => json(snapshot),
-  commands: { async keep(store) { ${body}; store.value = ${value}; } },
+  commands: { keep: (store) => keep(store) },
 });`;
 
 function outputOf(machine: string, args = ["test.mjs"], test = TEST): string {

@@ -79,12 +79,12 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     expect((await type("metalraft inspect data/1")).stderr).toContain(`"add" at index ${index}`);
     for (const wrong of [index - 1, index + 1, index + 1000, 1])
       expect((await type(`metalraft skip ${wrong} --data data/1`)).code).toBe(1);
-    expect(record().format).toBe(1);
+    expect(Object.keys(record().facts.skipped ?? {})).toEqual([]);
 
     const skipped = await type(line);
     expect(skipped.stdout).toContain("add('kill')");
     expect(skipped.stderr).toContain(`skipped too: ${index + 1}`);
-    expect(record().format).toBe(2);
+    expect(Object.keys(record().facts.skipped)).toEqual([String(index)]);
     for (const _ of ["first run", "replay"]) expect(start("a", "kill", "b")).toBe("1 COMMAND_SKIPPED 2 count 2\n");
     expect((await type(line)).stdout).toContain("already");
     const inspected = await type("metalraft inspect data/1 --machine machine.mjs");
@@ -131,7 +131,7 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     const { commands } = JSON.parse((await type("metalraft inspect data/1 --json")).stdout);
     expect((await type(`metalraft skip ${commands[0].index} --data data/1`)).code).toBe(0);
     expect(start()).toMatch(/cannot skip index \d+, .*metalraft resync.*\ncount 1\n$/);
-    expect(record().format).toBe(1);
+    expect(Object.keys(record().facts.skipped ?? {})).toEqual([]);
   });
 
   it("refuses a running replica, and any other directory", async () => {
