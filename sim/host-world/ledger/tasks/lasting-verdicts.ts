@@ -8,7 +8,7 @@
 import { MemberRole } from "../../../../host/core/abi.js";
 import type { LedgerHost } from "../host.js";
 import { mend } from "./resyncs.js";
-import { drift } from "./splits.js";
+import { drift, SPLIT_LENGTH } from "./splits.js";
 import type { Task } from "./task.js";
 
 /** The ms that a request may take, and for which the operator watches each arrangement of the members. */
@@ -62,14 +62,19 @@ async function breakTie(task: Task, absent: LedgerHost): Promise<void> {
   // Another member may be lost meanwhile, and the commands then need this one.
   let isDrifting = true;
   void world.sleep(2 * PATIENCE_MS).then(() => isDrifting && absent.stayDown(0));
-  await drift(task, joined, (at) => at + 1, random.oneIn(2));
+  const first = await drift(task, joined, (at) => at + 1, random.oneIn(2));
   isDrifting = false;
+  // Two members stay equal if no item falls between the ends of their drifts, and then they may rightly serve together.
+  const hasItemIn = (span: number) =>
+    world.oracle.itemsAt((index) => Math.ceil((index - first) / SPLIT_LENGTH) === span).length > 0;
+  const doAllDiffer = joined.every((_, at) => at === 0 || hasItemIn(at + 1));
   const present = joined.filter((host) => host !== absent);
   const losers = () => present.filter(({ up }) => up?.node.isCorrupt === true);
   await compareUntil(task, () => losers().length === present.length - 1);
   await world.sleep(SAVING_MS);
   const [winner] = present.filter((host) => !losers().includes(host));
-  const isKept = losers().length === present.length - 1 && present.every(hasSavedRecord) && absent.isKeptDown;
+  const isDecided = doAllDiffer && losers().length === present.length - 1;
+  const isKept = isDecided && present.every(hasSavedRecord) && absent.isKeptDown;
   if (random.oneIn(3)) await compactLogs(task);
   for (const host of present) if (random.oneIn(3)) host.stayDown(random.below(PATIENCE_MS));
   absent.stayDown(0);

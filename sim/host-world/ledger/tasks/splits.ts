@@ -5,7 +5,7 @@ import { completedSource, mend, order } from "./resyncs.js";
 import type { Task } from "./task.js";
 
 /** The number of indexes at which the members differ. */
-const SPLIT_LENGTH = 3;
+export const SPLIT_LENGTH = 3;
 /** The longest time until the operator reacts, and the time that it gives a part of the members, in ms. */
 const MAX_PAUSE_MS = 1000;
 const PATIENCE_MS = 3000;
