@@ -43,6 +43,7 @@ it.each([
     const after = await stateOf(replica);
     expect(after).not.toBe(before);
     await replica.stop();
-    expect([await stateOf(await start()), notices]).toEqual([after, []]);
+    const raised = { kind: "activated", message: expect.stringContaining("can no longer go back") };
+    expect([await stateOf(await start()), notices]).toEqual([after, [raised]]);
   },
 );
