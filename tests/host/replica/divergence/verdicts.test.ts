@@ -482,11 +482,11 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     expect(await cluster.answers()).toBe(answers);
   });
 
-  it.for([true, false])("of strict members include those tables beside an earlier release: %s", async (isEarlier) => {
+  it("of strict members leave those tables out too", async () => {
     const cluster = new Cluster((setting) => table(setting, { strict: true }), "aaa");
-    await cluster.run(cluster.ids, isEarlier ? cluster.earlierRelease : {});
+    await cluster.run();
     await cluster.compare();
-    expect(cluster.told.includes("differ")).toBe(isEarlier);
+    expect(cluster.told).not.toContain("differ");
   });
 
   it("of an earlier release are only reported, and can be migrated, until a strict resync", async () => {
