@@ -175,7 +175,9 @@ export class ProgramGuards {
     return standingOf(reasons, this.#options.stalls.stalled?.kind === "command");
   }
 
-  /** Whether this member's state is known to be wrong. `RaftNode.isCorrupt` reports this, and the standing follows it. */
+  /**
+   * Whether this member's state is known to be wrong. `RaftNode.isCorrupt` reports this, and the standing follows it.
+   */
   isCorrupt(byComparison: boolean): boolean {
     return (byComparison && !this.resync.overrulesVerdict) || this.previous.isCorrupt || this.verdicts.isOutvoted;
   }
@@ -298,7 +300,8 @@ export class ProgramGuards {
       platform: platformOf(this.#context),
       resync: this.resync.order,
       hasResyncCopy: this.resync.hasCopy,
-      // Unlike `sendsState`, this lets the operator choose a corrupt member, or a member that is copying, as the source of a resync.
+      // Unlike `sendsState`, this lets the operator choose a corrupt member, or a member that is copying, as the source
+      // of a resync.
       canSendState:
         (this.previous.fault ?? this.stuck.fault) === undefined &&
         !interpreter.versions.isMigratedEarly &&

@@ -117,7 +117,8 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
 function complete(built: string, specifiers: readonly string[], entry: string): string {
   const rewritten = rewriteForPins(built);
   const code = rewritten ?? built;
-  const flags = `module.exports.isExact = true;\n${rewritten === undefined ? "" : "module.exports.acceptsPins = true;\n"}`;
+  const pins = rewritten === undefined ? "" : "module.exports.acceptsPins = true;\n";
+  const flags = `module.exports.isExact = true;\n${pins}`;
   const isModule = /\.m[jt]s$/.test(entry) || nearestPackage(entry)?.["type"] === "module";
   const imports: Imports = { specifiers, isModule };
   const end = code.lastIndexOf("//# sourceMappingURL");

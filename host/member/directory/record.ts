@@ -1,6 +1,7 @@
 /**
  * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
- * Format 1: JSON, with a checksum of its `facts`. Formats 2 to 4 are the same, and are written only with facts that an earlier release must not ignore.
+ * Format 1: JSON, with a checksum of its `facts`. Formats 2 to 4 are the same, and are written only with facts that an
+ * earlier release must not ignore.
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";

@@ -57,7 +57,9 @@ export interface Facts extends MemberFacts {
   readonly differingPeers?: readonly NodeId[];
   /** Set if any difference between the members binds them (replica/divergence/verdicts.ts). */
   readonly isProven?: true;
-  /** Set from the time when a majority has had another outcome, until a resync. Only a store without a digest has it. */
+  /**
+   * Set from the time when a majority has had another outcome, until a resync. Only a store without a digest has it.
+   */
   readonly isOutvoted?: true | undefined;
   /** The paths of the fields in `initial` of the code that has run last (replica/upgrades/state-checks.ts). */
   readonly initialFields?: { readonly version: number; readonly paths: readonly string[] } | undefined;

@@ -1,10 +1,10 @@
 /**
  * Compares the members' states. Checksums cannot find a state that went wrong before it was written: by a bug, or in memory.
  *
- * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
- * sends the result to all. verdict.ts says which members are corrupt, and serve no reads until they agree in a later round.
- * A corrupt member notes that on its disk, because its state usually survives a restart, and the leader may not know. Each
- * member also keeps the winners, and reports them with its digest.
+ * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that
+ * index. The leader sends the result to all. verdict.ts says which members are corrupt, and serve no reads until they
+ * agree in a later round. A corrupt member notes that on its disk, because its state usually survives a restart, and
+ * the leader may not know. Each member also keeps the winners, and reports them with its digest.
  *
  * A board, or a member without a digest, leads no rounds. A member whose leader does not respond leads a round itself.
  */

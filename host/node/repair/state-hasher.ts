@@ -57,7 +57,9 @@ export class StateHasher {
     });
   }
 
-  /** Call this before the machine applies the command at `index`, so that a waiting request can read the state first. */
+  /**
+   * Call this before the machine applies the command at `index`, so that a waiting request can read the state first.
+   */
   applying(index: number): void {
     if (this.#work.state === "waiting" && index > this.#work.index) this.#work.end(this.#readState());
     this.#begun = index;

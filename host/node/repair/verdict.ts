@@ -168,5 +168,6 @@ export function describeVerdict(verdict: Corruption): string {
     return `${differ}. All keep serving, because the cluster is older than that comparison`;
   if (outliers.length === 0) return `${differ}, and no majority tells which one is right`;
   if (largestGroup?.length) return `${differ}, and no majority agrees, so only ${nameNodes(largestGroup)} may serve`;
-  return `the state of node ${outliers.join(", ")} differs from the others' at index ${index}${details}, so it serves no reads`;
+  const state = `the state of node ${outliers.join(", ")}`;
+  return `${state} differs from the others' at index ${index}${details}, so it serves no reads`;
 }

@@ -215,8 +215,10 @@ export class EditDetector implements PeerSubscriber {
       ? " If a table may differ, list it in strict.except."
       : "";
     const platforms = this.platforms.explain();
-    if (platforms !== undefined)
-      return `${platforms}, which can change the results of arithmetic and of SQL.${except} ${CURE}. Give all members the same platform and program, and ${RESYNC_HINT}`;
+    if (platforms !== undefined) {
+      const cause = `${platforms}, which can change the results of arithmetic and of SQL.${except}`;
+      return `${cause} ${CURE}. Give all members the same platform and program, and ${RESYNC_HINT}`;
+    }
     const causes = [
       "a command reads the clock or randomness, perhaps through a package",
       interpreter.versions.bundle === undefined
@@ -225,6 +227,7 @@ export class EditDetector implements PeerSubscriber {
       "a state is damaged or was edited by hand",
     ];
     const list = causes.map((cause, at) => `(${at + 1}) ${cause}`).join(", ");
-    return `the likely causes are ${list}. simulate() finds most of the first kind.${except} ${CURE}. Remove the cause, and then ${RESYNC_HINT}`;
+    const likely = `the likely causes are ${list}. simulate() finds most of the first kind.${except}`;
+    return `${likely} ${CURE}. Remove the cause, and then ${RESYNC_HINT}`;
   }
 }

@@ -268,7 +268,9 @@ export class Resync implements PeerSubscriber {
     if (isOutnumbered || isCorrupt) throw new BadChangeError(describeMinority(from));
   }
 
-  /** The members' digests, if possible with the source's. Only a leader whose own machine responds can compare states. */
+  /**
+   * The members' digests, if possible with the source's. Only a leader whose own machine responds can compare states.
+   */
   async #compareWith(from: NodeId): Promise<ReadonlyMap<NodeId, string>> {
     const { electionTimeout, node, queue, runtime, signal } = this.context;
     const responds = await Promise.race([queue.drained().then(() => true), sleep(runtime, electionTimeout, signal)]);

@@ -53,8 +53,10 @@ export function describeRefusal(id: NodeId, stored: readonly NodeId[], { data, j
       "with an empty directory, takes join"
     );
   const cause = `${data} holds a cluster of its own`;
-  if (join !== undefined)
-    return `${cause}. To join ${typeof join === "string" ? join : join.address}, use an empty directory. To keep this cluster, leave join out`;
+  if (join !== undefined) {
+    const contact = typeof join === "string" ? join : join.address;
+    return `${cause}. To join ${contact}, use an empty directory. To keep this cluster, leave join out`;
+  }
   return (
     `${cause}. To add members to it, start it with address: "${members?.[id]}" in place of members, and start each ` +
     `new member with join: "${members?.[id]}" and an empty directory`

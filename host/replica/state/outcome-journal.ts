@@ -46,8 +46,8 @@ export class ChangedOutcomeError extends Error {
   ) {
     super(
       `command "${command}" at index ${index} has another outcome than when it first ran: the program was edited, or ` +
-        "the command is not deterministic. Start the earlier program once and stop it cleanly with replica.stop(), or " +
-        "give the edited machine a higher version and the earlier one as previous. " +
+        "the command is not deterministic. Start the earlier program once and stop it cleanly with replica.stop(), " +
+        "or give the edited machine a higher version and the earlier one as previous. " +
         (isInWrites
           ? "Only its writes to the state differ. If the program keeps objects of the state between calls, as in an " +
             "index, it needs atomic: false. "

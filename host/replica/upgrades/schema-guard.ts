@@ -1,6 +1,7 @@
 /**
- * Compares a member's SQLite database with the schema that its code expects. If a table or column is missing after a rehearsed
- * migration, the rehearsal fails. If it is missing while the version runs, the member is not ready. Tables in `strict.except` only cause a notice.
+ * Compares a member's SQLite database with the schema that its code expects. If a table or column is missing after a
+ * rehearsed migration, the rehearsal fails. If it is missing while the version runs, the member is not ready. Tables in
+ * `strict.except` only cause a notice.
  *
  * For a state in memory, the fields of `initial` stand in for a schema (state-checks.ts).
  *
