@@ -122,14 +122,18 @@ test("the loop of a new port makes a majority with one other board", async () =>
     await board.start();
     return board;
   };
-  const [own, second] = [await boardAt(1, { program }), await boardAt(2, {})];
+  const [own, second, third] = [await boardAt(1, { program }), await boardAt(2, {}), await boardAt(3, {})];
+  const greeting = () => eventually("a read", async () => /^value \d+ (.*)/.exec(await third.ask("get greeting"))?.[1]);
+  // A first start needs all three boards.
+  await onLeader(reader, [second], "put greeting first");
+  await greeting();
+  await third.kill();
   await onLeader(reader, [second], "put greeting hello");
   await Promise.all([own.kill(), second.kill()]);
   // Now only the port's flash has the value.
   await own.start();
-  const third = await boardAt(3, {});
-  const value = await eventually("a read", async () => /^value \d+ (.*)/.exec(await third.ask("get greeting"))?.[1]);
-  expect(value).toBe("hello");
+  await third.start();
+  expect(await greeting()).toBe("hello");
 });
 
 test("a window into a cluster of boards, and its administration", async () => {
@@ -234,7 +238,7 @@ test("a command recognizes a retry by its request id, also on another board and 
   await reader.type("metalraft machine build irrigation.ts");
   const boards = await startBoards(
     reader,
-    [1, 2],
+    [1, 2, 3],
     THREE_BOARDS,
     "--machine",
     join(reader.directory, "irrigation.wasm"),
