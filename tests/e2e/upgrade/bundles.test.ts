@@ -53,7 +53,7 @@ test.each(CASES)(
 );
 
 test.each(RELEASES)(
-  "$name runs a bundle of this release with the real clock, and the upgrade pins it",
+  "$name runs a bundle of this release with its entry's clock, as this release does",
   async ({ load }) => {
     const project = new Project().write({
       "src/machine.ts": listSource("1").replace(
@@ -65,7 +65,7 @@ test.each(RELEASES)(
     const earlier: typeof present = await load("");
     const options = { bundle, data: project.path("data") };
     const before = await earlier.startReplica(machine, options);
-    expect(await before.commands["lag"]?.().finally(() => before.stop())).toBeGreaterThan(0);
+    expect(await before.commands["lag"]?.().finally(() => before.stop())).toBe(0);
     const after = await present.startReplica(machine, options);
     onTestFinished(() => after.stop());
     await eventually("the pin", async () => ((await after.commands["lag"]?.()) === 0 ? true : undefined));
