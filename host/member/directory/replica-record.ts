@@ -73,6 +73,8 @@ export interface Facts extends MemberFacts {
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */
   readonly intactIndex?: number | undefined;
+  /** The newest cluster version of the release that has restored this directory. Older records lack it. */
+  readonly restoredUnder?: number;
   /** The highest index at which a peer's state has replaced this member's, or a snapshot its durable store. */
   readonly copiedIndex?: number;
   /** The machine's version in the last such state of a durable store. Older records lack it. */

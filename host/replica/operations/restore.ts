@@ -20,7 +20,7 @@ import { StorageError } from "../../traits/storage.js";
 import { drawIdentity, provisionalIdentity } from "../../transport/cluster-identity.js";
 import type { BackupContents, ReplicaParts } from "../parts.js";
 import { NO_CODE } from "../state/bundles.js";
-import { ClusterVersion } from "../state/cluster-version.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import type { SavedVersions } from "../state/versions.js";
 import { checkReplicaBackup } from "./backup-check.js";
 
@@ -120,7 +120,8 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
   head.value(encodeData(fields));
   // Members that have always differed would do so again after the restore.
   const isProven = saved.format >= ClusterVersion.PINNED && saved.isUnproven !== true;
-  await record.update({ restoredIndex: index, intactIndex: index, ...(isProven && { isProven }) });
+  const restoredUnder = parts.runtime.maxClusterVersion ?? NEWEST_CLUSTER_VERSION;
+  await record.update({ restoredIndex: index, restoredUnder, intactIndex: index, ...(isProven && { isProven }) });
   await record.keepIdentity(fields.identity);
   await snapshots.open();
   // Terms are fencing tokens, and the old cluster has gone on since the backup.

@@ -68,10 +68,14 @@ export class Upgrades implements LeaderDuties {
     return state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
   }
 
-  /** Whether the state is still that of a backup with older rules. The new cluster's first command gets the new ones. */
+  /**
+   * Whether the state is still that of a backup with older rules than those of the release that has restored it. The
+   * new cluster's first command gets that release's rules. Later ones come with an upgrade, which waits for all members.
+   */
   get #hasRestoredRules(): boolean {
     const { interpreter, record } = this.#context;
-    if (interpreter.versions.clusterVersion >= NEWEST_CLUSTER_VERSION || this.#keepsRestoredRules) return false;
+    const { restoredUnder = ClusterVersion.PINNED } = record.facts;
+    if (interpreter.versions.clusterVersion >= restoredUnder || this.#keepsRestoredRules) return false;
     return interpreter.modifiedIndex <= (record.facts.restoredIndex ?? -1);
   }
 

@@ -161,6 +161,25 @@ describe("the cluster version", () => {
     await cluster.stop(3);
     expect(await cluster.settle(one.commands.issue())).toMatch(UUID);
   });
+
+  it("waits for the last member of a cluster that an earlier release has restored, also before any command", async () => {
+    const cluster = new VirtualCluster(3);
+    const previous = { runtime: { ...cluster.runtime, maxClusterVersion: ClusterVersion.PINNED } };
+    const [up] = await cluster.startAll(tickets, () => previous);
+    const backup = await cluster.settle(takeBackup({ up } as never) as Promise<BackupContents>);
+    await cluster.stopAll();
+    cluster.disks.clear();
+    await cluster.startAll(tickets, () => ({ ...previous, restore: () => backup }));
+    await cluster.sleep(5000);
+    await cluster.stopAll();
+    const one = await cluster.start(tickets, 1);
+    await cluster.start(tickets, 2);
+    await cluster.settle(one.commands.issue());
+    const announced = () => cluster.notices.filter((message) => message.includes("can no longer go back"));
+    expect(announced()).toEqual([]);
+    await cluster.start(tickets, 3);
+    await cluster.until(() => announced().length === 3);
+  });
 });
 
 it("a migration has the leader's time, however old the last entry is", async ({ skip }) => {
