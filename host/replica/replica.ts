@@ -48,6 +48,7 @@ import { StartSteps } from "./start/start-steps.js";
 import type { BundleCode } from "./state/bundles.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
+import { noteLeaderCheck } from "./state/running-command.js";
 import { SkipRules } from "./state/skip-rules.js";
 import { Skips } from "./state/skips.js";
 import { type StallListener, StallMonitor } from "./state/stall-monitor.js";
@@ -230,6 +231,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   get isLeader(): boolean {
+    noteLeaderCheck();
     return this.node.isLeader;
   }
 
@@ -246,6 +248,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   get leader(): NodeId {
+    noteLeaderCheck();
     const { leader, running } = this.node.status;
     return running ? leader : 0;
   }

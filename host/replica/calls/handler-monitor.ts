@@ -4,6 +4,7 @@ import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { hasEngineMessage } from "../../machine/engine-errors.js";
 import { DataError } from "../../machine/plain-data.js";
 import type { KnownNotice, Notices } from "../notices.js";
+import { checkSender } from "../state/running-command.js";
 
 const MAX_TEXT_LENGTH = 500;
 const MAX_FRAMES = 10;
@@ -46,6 +47,17 @@ export class HandlerMonitor {
     if (!isBug(error)) return;
     const subject = `${kind} "${name}"`;
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
+  }
+
+  /** Called before a command is sent. If another command sends it, that is refused or reported. */
+  sending(name: string): void {
+    const sender = checkSender(name);
+    if (sender === undefined) return;
+    const subject = `command "${sender}"`;
+    const effect = `it sends the command "${name}", which other members and a replay may repeat`;
+    const hint = "Move the shared code into a function, and call that with the state";
+    const describe = () => `${subject} has a bug: ${effect}. ${hint}`;
+    this.#report("command-failed", `${subject} sends`, describe, new Error(effect));
   }
 
   /** Reports a query or a timer's function that has written to a state in memory. */

@@ -4,7 +4,6 @@ import { checkData, copyData, encodeData } from "../../machine/codec.js";
 import { InputError, SchemaError, validateCaller, validateInput } from "../../machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../machine/machine.js";
 import type { Outcome } from "../state/outcome.js";
-import { expectOutsideCommand } from "../state/running-command.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import type { CommandOptions } from "./command-options.js";
 import type { HandlerMonitor } from "./handler-monitor.js";
@@ -49,7 +48,7 @@ export class Validation {
     const { handlers, limits, machine, stalls } = this.options;
     if (machine.inputs === undefined && machine.caller === undefined)
       return (given, options) => {
-        if (kind === "command") expectOutsideCommand(name);
+        if (kind === "command") handlers.sending(name);
         return next(given, options, given);
       };
     const subject = `${kind} "${name}"`;
@@ -102,7 +101,7 @@ export class Validation {
     };
     // Not async, which would cost each call another promise and two microtasks.
     return (given, all) => {
-      if (kind === "command") expectOutsideCommand(name);
+      if (kind === "command") handlers.sending(name);
       let caller: MaybePromise<Uint8Array | undefined>;
       try {
         const begun = handlers.now();

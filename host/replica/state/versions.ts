@@ -384,8 +384,7 @@ export class Versions {
   /** Runs a handler under the stall monitor. Only a durable machine's handlers may be asynchronous. */
   run<Result>(handler: Handler, call: () => Result): Result {
     const { stalls } = this.#options;
-    const isGuarded = handler.kind === "command" && this.isExact;
-    const run = isGuarded ? () => runCommand(this.#machine, handler.name, call) : call;
+    const run = handler.kind === "command" ? () => runCommand(this.#machine, handler.name, this.isExact, call) : call;
     return stalls === undefined ? run() : stalls.run(handler, run, this.#store.durability !== undefined);
   }
 

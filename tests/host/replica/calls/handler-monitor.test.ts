@@ -203,7 +203,33 @@ it("a command cannot send another after an await either, while other code can", 
   ]);
 });
 
-it("below cluster version 7, a command still sends another", async () => {
+it.each([
+  ["isLeader", (replica: Replica) => replica.isLeader],
+  ["leader", (replica: Replica) => replica.leader === replica.id],
+])("a command that reads %s before it sends another makes no member differ", async (_, leads) => {
+  const cluster = new VirtualCluster(3);
+  const replicas: Replica[] = [];
+  for (const id of cluster.ids) {
+    const commands = {
+      inner: (state: { runs: string[] }) => state.runs.push("inner"),
+      outer(state: { runs: string[] }) {
+        state.runs.push("outer");
+        if (leads(replica)) void replica.commands["inner"]?.();
+      },
+    };
+    const queries = { runs: (state: { runs: string[] }) => state.runs };
+    const machine = defineMachine({ name: "nested", initial: () => ({ runs: [] as string[] }), commands, queries });
+    const replica: Replica = await cluster.start(machine as Machine, id);
+    replicas.push(replica);
+  }
+  await cluster.settle(Promise.resolve(replicas[0]?.commands["outer"]?.()));
+  await cluster.sleep(10_000);
+  for (const { queries } of replicas)
+    expect(await cluster.settle(Promise.resolve(queries["runs"]?.()))).toEqual(["outer", "inner"]);
+  expect(cluster.notices).toEqual([expect.stringContaining('command "outer" has a bug: it sends the command "inner"')]);
+});
+
+it("below cluster version 7, a command still sends another, with a notice", async () => {
   const cluster = new VirtualCluster(1);
   const commands = {
     inner: (state: { runs: number }) => ++state.runs,
@@ -213,4 +239,5 @@ it("below cluster version 7, a command still sends another", async () => {
   const replica: Replica = await cluster.start(machine, 1, { runtime: { ...cluster.runtime, maxClusterVersion: 6 } });
   await cluster.settle(Promise.resolve(replica.commands["outer"]?.()));
   expect(await cluster.settle(Promise.resolve(replica.commands["inner"]?.()))).toBe(2);
+  expect(cluster.notices).toEqual([expect.stringContaining('command "outer" has a bug: it sends the command "inner"')]);
 });
