@@ -11,8 +11,12 @@ const WIDTH = 140;
 
 const INTRO = `# Commands and flags
 
-\`metalraft COMMAND --help\` prints each of these. \`npm run generate\` writes this page from the commands' definitions.
+\`metalraft COMMAND --help\` prints each of these, and examples. \`npm run generate\` writes this page from the commands'
+definitions.
 `;
+
+/** A paragraph of examples in a help text. The page leaves those to the guides. */
+const EXAMPLES = /^Examples?(, .+)?:\n(.+\n)+\n?/gm;
 
 const block = (/** @type {string} */ text) => `\`\`\`text\n${text.trimEnd()}\n\`\`\`\n`;
 
@@ -51,7 +55,7 @@ function sectionsOf(command, name, sets) {
     .outputHelp();
   return [
     `${name.includes(" ") ? "###" : "##"} ${name}\n`,
-    block(text),
+    block(text.replace(EXAMPLES, "")),
     ...shared.map(({ title }) => `It also takes the [${title.toLowerCase()} flags](#${title.toLowerCase()}-flags).\n`),
     ...command.commands.flatMap((each) => sectionsOf(each, `${name} ${each.name()}`, sets)),
   ];
