@@ -1,6 +1,6 @@
 /** The edits of an array: a list of splices. Undoing them in reverse costs about as much as making them did. */
 
-import { hashOfItem, hashOfPair, hashOfWritten } from "./checksum.js";
+import { hashOfItem, hashOfWrite } from "./checksum.js";
 import { replaceItems } from "./copies.js";
 import type { Edits } from "./guard.js";
 
@@ -62,11 +62,11 @@ export class ArrayEdits implements Edits {
     let sum = this.array.length - (this.#steps[0] ?? this.array).length;
     for (const { after, before, start } of this.#steps) {
       const count = Math.max(after.length, before.length);
-      const hash = count > MANY_ITEMS ? hashOfItem : hashOfWritten;
+      const hash = count > MANY_ITEMS ? hashOfItem : hashOfWrite;
       for (let at = 0; at < count; at++) {
         if (at in after && at in before && Object.is(after[at], before[at])) continue;
-        if (at in after) sum = (sum + hashOfPair(start + at, hash(after[at]))) | 0;
-        if (at in before) sum = (sum - hashOfPair(start + at, hash(before[at]))) | 0;
+        if (at in after) sum = (sum + hash(start + at, after[at])) | 0;
+        if (at in before) sum = (sum - hash(start + at, before[at])) | 0;
       }
     }
     return sum;

@@ -23,49 +23,51 @@ const NO_ITEMS: readonly unknown[] = [];
 /** Some keys of each large object. While it still has enough of them, it is large, and its keys need not be listed. */
 const witnesses = new WeakMap<object, readonly string[]>();
 
-export function hashOfWritten(value: unknown): number {
+/** The hash of a key or an index, together with the value that was written there. */
+export function hashOfWrite(key: unknown, value: unknown): number {
   const hasher = new Hasher();
+  add(hasher, key, BUDGET, true);
   add(hasher, value, BUDGET, true);
   return hasher.low;
 }
 
-/** Like {@link hashOfWritten} with a small budget, for one of many values that are written at once. */
-export function hashOfItem(value: unknown): number {
+/** Like {@link hashOfWrite} with a small budget, for one of many items that are written at once. */
+export function hashOfItem(index: number, value: unknown): number {
   const hasher = new Hasher();
+  hasher.word(index);
   add(hasher, value, ITEM_BUDGET, false);
   return hasher.low;
 }
 
-export function hashOfPair(one: number, other: number): number {
+/**
+ * Ties the checksum of some writes to the changed object, which its scalar fields or its size tell from others. Its
+ * path would depend on how it was reached.
+ */
+export function hashOfChange(object: object, writes: number): number {
   const hasher = new Hasher();
-  hasher.word(one);
-  hasher.word(other);
-  hasher.word(0);
-  return hasher.low;
-}
-
-/** Tells a changed object from others by its scalar fields or its size. Its path would depend on how it was reached. */
-export function hashOfOwner(object: object): number {
-  const hasher = new Hasher();
-  if (dataKindOf(object) !== "Object") add(hasher, object, 0, false);
-  else for (const item of fieldsOf(object, ITEM_BUDGET)) if (!isObject(item)) add(hasher, item, ITEM_BUDGET, false);
+  hasher.word(writes);
+  if (dataKindOf(object) !== "Object") hasher.word(sizeOf(object));
+  else for (const item of fieldsOf(object, ITEM_BUDGET)) if (!isObject(item)) addScalar(hasher, item, ITEM_BUDGET);
   return hasher.low;
 }
 
 /** @param isWritten whether this is the written value itself, and not a part of it */
-function add(hasher: Hasher, given: unknown, budget: number, isWritten: boolean): void {
-  const value = rawOf(given);
-  if (!isObject(value)) {
-    if (typeof value === "string" && value.length > budget * CHARACTERS_PER_VALUE) hasher.word(value.length);
-    else hasher.primitive(value);
-    return;
-  }
+function add(hasher: Hasher, value: unknown, budget: number, isWritten: boolean): void {
+  if (isObject(value)) addObject(hasher, rawOf(value) as object, budget, isWritten);
+  else addScalar(hasher, value, budget);
+}
+
+function addScalar(hasher: Hasher, value: unknown, budget: number): void {
+  if (typeof value === "string" && value.length > budget * CHARACTERS_PER_VALUE) hasher.word(value.length);
+  else hasher.primitive(value);
+}
+
+function addObject(hasher: Hasher, value: object, budget: number, isWritten: boolean): void {
   const kind = dataKindOf(value);
   hasher.word(KINDS.indexOf(kind));
   if (kind === "Date") hasher.primitive((value as Date).getTime());
   if (kind === "Date" || kind === undefined) return;
-  if (kind === "Map" || kind === "Set") hasher.word((value as Set<unknown>).size);
-  else if (kind !== "Object") hasher.word((value as unknown[]).length);
+  if (kind !== "Object") hasher.word(sizeOf(value));
   if (budget <= 0) return;
   if (kind === "Uint8Array") {
     const bytes = value as Uint8Array;
@@ -78,6 +80,11 @@ function add(hasher: Hasher, given: unknown, budget: number, isWritten: boolean)
   const share = Math.max(Math.floor((budget - items.length) / (objects || 1)), isWritten ? ITEM_BUDGET : 0);
   hasher.word(items.length);
   for (const item of items) add(hasher, item, isObject(item) ? share : Math.max(budget, ITEM_BUDGET), false);
+}
+
+/** The number of items in an array, a Map, a Set or a Uint8Array; 0 for a Date. */
+function sizeOf(object: { readonly size?: number; readonly length?: number }): number {
+  return object.size ?? object.length ?? 0;
 }
 
 /** The items of an object. If it has too many, they are both ends of an array, or the first ones of a Map or a Set. */

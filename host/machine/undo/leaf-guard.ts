@@ -4,7 +4,7 @@
  */
 
 import { equalBytes } from "../../base/bytes.js";
-import { hashOfPair, hashOfWritten } from "./checksum.js";
+import { hashOfItem } from "./checksum.js";
 import { current, type Edits, Guard } from "./guard.js";
 
 export class LeafGuard extends Guard<Date | Uint8Array> {
@@ -48,11 +48,10 @@ class LeafEdits implements Edits {
 
   checksum(): number {
     const before = this.#before;
-    if (typeof before === "number") return this.hasWrites() ? hashOfWritten(this.leaf) : 0;
+    if (typeof before === "number") return this.hasWrites() ? hashOfItem(0, this.leaf) : 0;
     const bytes = this.leaf as Uint8Array;
     let sum = 0;
-    for (let at = 0; at < bytes.length; at++)
-      if (bytes[at] !== before[at]) sum = (sum + hashOfPair(at, bytes[at] as number)) | 0;
+    for (let at = 0; at < bytes.length; at++) if (bytes[at] !== before[at]) sum = (sum + hashOfItem(at, bytes[at])) | 0;
     return sum;
   }
 }

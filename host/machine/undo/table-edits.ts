@@ -9,7 +9,7 @@
  * Invariants: every hidden key is in the table, and no key is both in the tail and visible in the table.
  */
 
-import { hashOfPair, hashOfWritten } from "./checksum.js";
+import { hashOfWrite } from "./checksum.js";
 import type { Edits, Run } from "./guard.js";
 
 /** The keys and values of an object itself. The value of a Set's member is the member. */
@@ -24,8 +24,8 @@ export interface Table {
   replaceKeys?(convert: (key: unknown) => unknown): void;
 }
 
+/** Stands for the value of a key that the table lacks. */
 const ABSENT = Symbol("absent");
-const DELETED = 1;
 
 export class TableEdits implements Edits {
   hidden: Set<unknown> | undefined;
@@ -119,14 +119,14 @@ export class TableEdits implements Edits {
   checksum(): number {
     const { table } = this;
     let sum = 0;
-    if (this.#added !== undefined) for (const key of this.#added) sum = hashOfPair(sum, hashOfWritten(key));
+    if (this.#added !== undefined) for (const key of this.#added) sum = hashOfWrite(sum, key);
     for (const [key, before] of this.#before) {
       const after = table.has(key) ? table.get(key) : ABSENT;
       if (Object.is(before, after)) continue;
-      const hash = after === ABSENT ? DELETED : hashOfWritten(after);
+      const hash = hashOfWrite(key, after);
       // Two equal objects on this member may be one object on another.
-      if (typeof before === "object" && after !== ABSENT && hashOfWritten(before) === hash) continue;
-      sum = (sum + hashOfPair(hashOfWritten(key), hash)) | 0;
+      if (typeof before === "object" && hashOfWrite(key, before) === hash) continue;
+      sum = (sum + hash) | 0;
     }
     return sum;
   }

@@ -9,7 +9,7 @@
 import { isError } from "../../base/realms.js";
 import { dataKindOf } from "../plain-data.js";
 import { ArrayGuard } from "./array-guard.js";
-import { hashOfOwner, hashOfPair } from "./checksum.js";
+import { hashOfChange } from "./checksum.js";
 import { type Collection, CollectionGuard } from "./collection-guard.js";
 import { MAP, SET } from "./collection-methods.js";
 import { cloneableOf, copyOf, withoutViews } from "./copies.js";
@@ -145,7 +145,7 @@ function checksumOf({ guards }: Run, state: unknown): number {
   let sum = 0;
   for (const { edits, raw } of guards) {
     const writes = edits?.checksum() ?? 0;
-    if (writes !== 0) sum = (sum + (raw === state ? writes : hashOfPair(hashOfOwner(raw), writes))) | 0;
+    if (writes !== 0) sum = (sum + (raw === state ? writes : hashOfChange(raw, writes))) | 0;
   }
   return sum;
 }

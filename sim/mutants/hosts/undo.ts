@@ -91,11 +91,11 @@ const IN_CORNERS: readonly Row[] = [
 // biome-ignore format: a table
 const IN_CHECKSUMS: readonly Row[] = [
   ["checksum-ignores-the-row", "Equal writes to different rows have different checksums.",
-    LOG, "hashOfPair(hashOfOwner(raw), writes)", "hashOfPair(0, writes)"],
+    LOG, "hashOfChange(raw, writes)", "hashOfChange({}, writes)"],
   ["checksum-ignores-order", "The order of a collection's new keys counts.",
-    TABLE, "sum = hashOfPair(sum, hashOfWritten(key))", "sum += hashOfWritten(key)"],
+    TABLE, "sum = hashOfWrite(sum, key)", "sum += hashOfWrite(0, key)"],
   ["checksum-sees-identity", "An equal copy in place of an object is no change.",
-    TABLE, "hashOfWritten(before) === hash", "false"],
+    TABLE, "hashOfWrite(key, before) === hash", "false"],
   ["checksum-without-budget", "Hashing a written value takes bounded work.",
     CHECKSUM, "object.length <= limit ? object :", "object.length >= 0 ? object :"],
   ["checksum-trusts-old-keys", "A dictionary's checksum does not depend on how large it once was.",

@@ -12,20 +12,20 @@ it("has these values in every release", () => {
   expect(new Set([0, ...Object.values(checksums)]).size).toBe(1 + Object.keys(checksums).length);
   expect(checksums).toMatchInlineSnapshot(`
     {
-      "another row": 372973531,
-      "byte": -1866948302,
-      "cycle": 1065417700,
-      "date": 1886527614,
-      "deleted field": -1912041201,
-      "field": -968159027,
-      "large values": -900724448,
-      "many items": 1403160639,
-      "member": 1125330799,
-      "moved row": 1361390871,
-      "new row": -1236071281,
-      "push": -637437532,
-      "row": -510812803,
-      "sort": 1738150850,
+      "another row": 1676469258,
+      "byte": 1172611075,
+      "cycle": -1173079406,
+      "date": -1040979041,
+      "deleted field": -271847272,
+      "field": 1229227853,
+      "large values": -822528003,
+      "many items": 169763097,
+      "member": -1577039080,
+      "moved row": -708596958,
+      "new row": 768476090,
+      "push": 445237260,
+      "row": 789944773,
+      "sort": 1018083036,
     }
   `);
 });
