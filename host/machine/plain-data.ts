@@ -205,7 +205,8 @@ function hintFor(value: unknown): string {
   return isOwnClass ? ". Pass its fields in a plain object instead, such as structuredClone(value)" : "";
 }
 
-function isScalar(value: unknown): boolean {
+/** Whether a value is plain data, and no object. */
+export function isScalar(value: unknown): boolean {
   return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
 }
 

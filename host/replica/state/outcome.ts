@@ -11,7 +11,7 @@ import { SlabAllocator } from "../../base/slab.js";
 import { mainGlobals } from "../../base/system.js";
 import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
 import { InputError } from "../../machine/inputs.js";
-import { DataError } from "../../machine/plain-data.js";
+import { DataError, isScalar } from "../../machine/plain-data.js";
 import { isDriverError } from "../../machine/store-errors.js";
 import { OutcomeUnknownError, RaftError } from "../../node/errors.js";
 import {
@@ -66,10 +66,10 @@ export type KeptResponse = Uint8Array | { readonly result: unknown };
  * @throws {DataError} if the result is not plain data
  */
 export function responseOf(command: string, result: unknown, canUndo = false): KeptResponse {
-  if (result === undefined || typeof result === "number") return { result };
+  if (isScalar(result)) return { result };
   const effect = canUndo ? "was undone, because it" : "has taken effect, but";
   checkData(result, `command "${command}" ${effect} cannot return its result`, "result");
-  return typeof result === "object" ? encodeResponse({ result }) : { result };
+  return encodeResponse({ result });
 }
 
 /** @returns a view of a shared buffer: copy it to keep it for long */

@@ -214,8 +214,8 @@ export class Versions {
    * An earlier bundle keeps the earlier rules, because it could not opt out of the new ones. So they begin with the
    * activation of the bundle that has made its choice, and end if that is rolled back.
    */
-  #isExactFor([head]: readonly Machine[]): boolean {
-    const keepsEarlierRules = this.#bundle !== undefined && head?.isEarlierBundle === true;
+  #isExactFor(chain: readonly Machine[]): boolean {
+    const keepsEarlierRules = this.#bundle !== undefined && chain[0]?.isEarlierBundle === true;
     return this.clusterVersion >= ClusterVersion.EXACT && !keepsEarlierRules;
   }
 
