@@ -20,7 +20,7 @@ const SWITCH: readonly Row[] = [
   ["earlier-release-joins", "A release without the cluster's version cannot join.",
     VERSIONS, "(release.clusterVersion ?? 0) < this.clusterVersion", "false"],
   ["earlier-bundle-gets-new-rules", "A bundle of an earlier release keeps its rules.",
-    VERSIONS, "chain[0]?.isEarlierBundle === true", "head === undefined"],
+    VERSIONS, "chain[0]?.isEarlierBundle === true", "chain[0] === undefined"],
   ["snapshot-lacks-the-secret", "A snapshot has the cluster's random key.",
     INTERPRETER, "this.versions.randomKey = head.secret;", ""],
   ["ignores-the-seed", "A restored cluster repeats no id.",
