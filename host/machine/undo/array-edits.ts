@@ -1,4 +1,9 @@
-/** The edits of an array: a list of splices. Undoing them in reverse costs about as much as making them did. */
+/**
+ * The edits of an array: a list of splices. Undoing them in reverse costs about as much as making them did.
+ *
+ * `Array.prototype.splice.call(view, ...)`, as in lodash's `remove`, assigns each later item anew. So that a loop of
+ * such calls does not fill the heap, repeated assignments to one index share a step.
+ */
 
 import { hashOfItem, hashOfWrite } from "./checksum.js";
 import { replaceItems } from "./copies.js";
@@ -8,24 +13,42 @@ import type { Edits } from "./guard.js";
 const MAX_ARGUMENTS = 8192;
 /** A step with more items than this hashes each of them with a small budget. It is part of the checksum's format. */
 const MANY_ITEMS = 64;
+/** Assignments share steps only from this many steps on, which spares small commands the index. */
+const MANY_STEPS = 32;
 
 interface Step {
   readonly start: number;
   /** The array's length before the step. */
   readonly length: number;
   readonly before: readonly unknown[];
-  readonly after: readonly unknown[];
+  after: readonly unknown[];
 }
 
 export class ArrayEdits implements Edits {
   readonly #steps: Step[] = [];
+  /** By index, the step of its last assignment. No later step has moved items. */
+  #assignments: Map<number, Step> | undefined;
 
   constructor(private readonly array: unknown[]) {}
 
   /** Notes that `count` items from `start` on are about to be replaced by `after`. */
   note(start: number, count: number, after: readonly unknown[]): void {
     const { array } = this;
+    if (after.length !== count && start + count < array.length) this.#assignments = undefined;
     this.#steps.push({ start, length: array.length, before: array.slice(start, start + count), after });
+  }
+
+  /** Notes that an item is about to be assigned. Sharing a step changes neither the undoing nor the checksum. */
+  noteAssignment(at: number, item: unknown): void {
+    const step = this.#assignments?.get(at);
+    if (step !== undefined && at in this.array && Object.is(step.after[0], this.array[at])) {
+      step.after = [item];
+      return;
+    }
+    this.note(at, 1, [item]);
+    if (this.#steps.length < MANY_STEPS) return;
+    this.#assignments ??= new Map();
+    this.#assignments.set(at, this.#steps.at(-1) as Step);
   }
 
   hasWrites(): boolean {

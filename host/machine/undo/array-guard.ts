@@ -36,7 +36,7 @@ export class ArrayGuard extends ProxyGuard<unknown[], ArrayEdits> {
       return;
     }
     const [at, item] = [indexOf(key), admit(value)];
-    this.edit().note(at, 1, [item]);
+    this.edit().noteAssignment(at, item);
     raw[at] = item;
   }
 
