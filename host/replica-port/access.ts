@@ -25,7 +25,11 @@ export class AccessPolicy {
   readonly #adminTokens: readonly Buffer[];
   readonly #callTokens: readonly Buffer[];
 
-  constructor(private readonly options: ServeReplicaOptions<PemInput>) {
+  /** @param adminHint how to give the port an admin token, if it was not opened by `serveReplica` */
+  constructor(
+    private readonly options: ServeReplicaOptions<PemInput>,
+    private readonly adminHint?: string,
+  ) {
     this.#host = listenAddress(options.listen).host;
     this.#isLoopback = !isExposed(this.#host);
     this.#adminTokens = options.adminToken === undefined ? [] : [digestOf(options.adminToken)];
@@ -60,18 +64,19 @@ export class AccessPolicy {
       );
     if (hasTls(this.options))
       throw new HttpError(401, "no certificate", `administration needs a certificate: ${CERTIFICATE_HINT}`, true);
-    if (token !== undefined) throw forbidden(`token is only for calls: ${CREDENTIALS_HINT}`);
-    if (authorize !== undefined) throw forbidden(`authorize is only for calls: ${CREDENTIALS_HINT}`);
+    const hint = this.adminHint ?? CREDENTIALS_HINT;
+    if (token !== undefined) throw forbidden(`token is only for calls: ${hint}`);
+    if (authorize !== undefined) throw forbidden(`authorize is only for calls: ${hint}`);
     if (!this.#isLoopback)
       throw forbidden(
         "beyond loopback, administration needs a certificate or a token: give tls or adminToken to serveReplica",
       );
     if (this.#isForwarded(request))
-      throw forbidden(`this request came through a proxy, so administration needs credentials: ${CREDENTIALS_HINT}`);
+      throw forbidden(`this request came through a proxy, so administration needs credentials: ${hint}`);
     // Calls are often published through a proxy, which need not leave any sign in a request.
     if (calls !== false && admin !== true) {
-      const hint = `${CREDENTIALS_HINT}, or admin: true if no proxy leads to this port`;
-      throw forbidden(`this port serves calls, so administration needs credentials: ${hint}`);
+      const hints = this.adminHint ?? `${hint}, or admin: true if no proxy leads to this port`;
+      throw forbidden(`this port serves calls, so administration needs credentials: ${hints}`);
     }
   }
 

@@ -35,6 +35,8 @@ export interface PortTarget {
   readonly calls: CallTarget;
   /** The routes that only administrators may use. */
   readonly adminRoutes: readonly Route[];
+  /** How to give the port an admin token, if a command has opened it instead of `serveReplica`. */
+  readonly adminHint?: string;
   readonly stopped: Promise<unknown>;
   /** The TLS credentials of the member's Raft port. */
   readonly credentials?: CredentialSource | undefined;
@@ -79,7 +81,7 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
   const port: Port = {
     target,
     options,
-    policy: new AccessPolicy(options),
+    policy: new AccessPolicy(options, target.adminHint),
     metrics: target.observe(serving.signal),
     limiter: new ConnectionLimiter(),
     serving: serving.signal,

@@ -134,6 +134,8 @@ it("machine serve takes no deployment without a token, because a proxy may publi
   const statusOf = async (method: string, path: string) => (await fetch(served.url + path, { method })).status;
   expect(await statusOf("GET", "/v1/overview")).toBe(200);
   expect([await statusOf("GET", "/v1/machine"), await statusOf("PUT", "/v1/deployment")]).toEqual([403, 403]);
+  const { stderr } = await runCli(["status", "--node", address(2)]);
+  expect(stderr).toContain("start metalraft machine serve with --admin-token");
 });
 
 it("machine deploy of a source asks before it loses values, and repeats no version", { timeout: 300_000 }, async () => {
