@@ -102,6 +102,12 @@ const IN_CHECKSUMS: readonly Row[] = [
     CHECKSUM, "Object.hasOwn(object, key) && ", "key && "],
 ];
 
+// biome-ignore format: a table
+const IN_LONG_SERIES: readonly Row[] = [
+  ["shares-a-moved-step", "An assignment shares no step from before its array's items have moved.",
+    ARRAY, "start + count < array.length", "start < 0"],
+];
+
 const caughtBy = (rows: readonly Row[], tests: string, more?: Partial<HostMutant>): HostMutant[] =>
   rows.map(([name, rule, file, text, instead]) => ({
     name: `undo-${name}`,
@@ -119,5 +125,6 @@ export const UNDO_MUTANTS: readonly HostMutant[] = [
   ...caughtBy(IN_REPLICAS, ATOMIC),
   ...caughtBy(IN_PROGRAMS, "tests/host/machine/undo/differential.test.ts"),
   ...caughtBy(IN_CORNERS, "tests/host/machine/undo/undo-log.test.ts"),
+  ...caughtBy(IN_LONG_SERIES, "tests/host/machine/undo/array-edits.test.ts"),
   ...caughtBy(IN_CHECKSUMS, "tests/host/machine/undo/checksum.test.ts"),
 ];

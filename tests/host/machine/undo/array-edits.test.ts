@@ -23,7 +23,9 @@ function writesOf(seed: number, assign: (list: unknown[], at: number, item: unkn
       () => Reflect.deleteProperty(list, place()),
       () => Reflect.set(list, "length", place() + 1),
     ];
-    for (let step = 0; step < 200; step++) {
+    // Only later steps are shared. These leave no earlier value behind that would hide a faulty undoing.
+    for (const each of range(32)) list.splice(list.push(each) - 1);
+    for (let step = 0; step < 12; step++) {
       const [other, at, value] = [others[random.below(3 * others.length)], place(), item()];
       if (other !== undefined) other();
       else if (at in list) assign(list, at, value);
@@ -33,7 +35,7 @@ function writesOf(seed: number, assign: (list: unknown[], at: number, item: unkn
 }
 
 it("undoes them, and gives them the checksum of single steps", () => {
-  for (const seed of range(100)) {
+  for (const seed of range(300)) {
     const [byIndex, bySplice] = [writesOf(seed, Reflect.set), writesOf(seed, (list, at, it) => list.splice(at, 1, it))];
     const list = range(6);
     const failing: Write = (view) => {
