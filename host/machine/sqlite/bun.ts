@@ -1,43 +1,17 @@
 /** Works around the ways in which `bun:sqlite` differs from the other drivers. */
 
 import { runsBefore } from "../../base/old-runtimes.js";
-import type { Queryable, SqliteDatabase } from "./driver.js";
-import { COMMENT, mapScript, outline, QUOTED, splitScript } from "./sql-text.js";
+import type { SqliteDatabase } from "./driver.js";
+import { COMMENT, splitScript } from "./sql-text.js";
 
 type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
 
 /** Matches a character that SQLite does not take for white space. */
 const NOT_BLANK = /[^ \t\n\v\f\r\ufeff]/;
 
-/** Matches the start of a call that asks `julianday` for the clock, or else a text or a comment. */
-const JULIAN_NOW = new RegExp(`(\\bjulianday\\s*\\(\\s*)(?:'now'|(?=\\)))|${QUOTED.source}|${COMMENT.source}`, "gi");
-const NOW_AS_TEXT = "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')";
-
 /** Whether the connection's method `query` compiles a statement without calling `prepare`, as it does since Bun 1.4. */
 export function hasOwnQuery(db: SqliteDatabase): boolean {
   return "clearQueryCache" in db && !runsBefore("bun", "1.4");
-}
-
-/**
- * Bun returns a function's whole result as an integer, so it must keep SQLite's own `julianday`. This gives that
- * function the time from one that is overridden. It changes no definition in the schema, and no name of a column.
- */
-export function withPinnedJulianDays(db: Queryable, script: string): string {
-  if (!("bun" in process.versions) || !/julianday/i.test(script)) return script;
-  return mapScript(script, (statement) => {
-    const pinned = statement.replace(JULIAN_NOW, (text, start) => (start === undefined ? text : start + NOW_AS_TEXT));
-    if (pinned === statement || /^(CREATE|ALTER) /i.test(outline(statement))) return statement;
-    return columnNamesOf(db, pinned).some((name) => name.includes(NOW_AS_TEXT)) ? statement : pinned;
-  });
-}
-
-function columnNamesOf(db: Queryable, statement: string): string[] {
-  try {
-    return Reflect.get(db.prepare(statement), "columnNames") ?? [];
-  } catch {
-    // It may need a table that its script has yet to create.
-    return [];
-  }
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
-import { closeNow, exposeScriptErrors, hasOwnQuery, withPinnedJulianDays } from "./bun.js";
+import { closeNow, exposeScriptErrors, hasOwnQuery } from "./bun.js";
 import { refuseClosedCall } from "./closed-calls.js";
 import {
   type Executable,
@@ -16,6 +16,7 @@ import {
   valuesOf,
 } from "./driver.js";
 import { otherWriterError } from "./failures.js";
+import { JulianDays } from "./functions/julian-days.js";
 import { Overrides } from "./functions/overrides.js";
 import { PinnedSql } from "./functions/pinned-sql.js";
 import { lateStatements } from "./late-statements.js";
@@ -85,6 +86,7 @@ export class Connection<Database extends SqliteDatabase> {
   /** Whether a SQL function can run statements of its own. better-sqlite3 refuses those. */
   readonly #allowsNesting: boolean;
   #cache: StatementCache | undefined;
+  #julianDays: JulianDays | undefined;
   #refusesStrays = false;
   /** The notice about the function that has opened the file, until there is a listener. */
   #openingNotice: StoreNotice | undefined;
@@ -179,6 +181,7 @@ export class Connection<Database extends SqliteDatabase> {
   /** Lets the SQL of handlers follow a pin. See {@link Overrides} for the parameters. */
   allowPins(pinsDates: boolean, plain: Queryable | undefined): void {
     this.pinned = new PinnedSql(this.db, this.raw, new Overrides(this.db, pinsDates, plain));
+    if (pinsDates && "bun" in process.versions && "function" in this.db) this.#julianDays = new JulianDays(this.raw);
   }
 
   /** Stops caching statements until the transaction or the query has ended. */
@@ -264,6 +267,7 @@ export class Connection<Database extends SqliteDatabase> {
     // A statement of `node:sqlite` holds its connection from native code, so the garbage collector frees no such cycle.
     this.#prepared.clear();
     this.#cache = undefined;
+    this.#julianDays = undefined;
     this.pinned?.overrides.close();
     try {
       closeNow(this.db);
@@ -330,7 +334,8 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Replaces SQL whose effect would differ between members with SQL that means the same. */
   #adapt(text: string): string {
-    return withPinnedJulianDays(this.raw, withoutOptimize(text));
+    const adapted = withoutOptimize(text);
+    return this.#julianDays?.rewrite(adapted) ?? adapted;
   }
 
   /** Like {@link #admit}, for the methods whose SQL reaches the driver unchanged in earlier entries. */

@@ -1,7 +1,7 @@
 /** Reads the text of SQL as far as the store needs: its statements, and their outermost words. */
 
 export const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
-export const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
+const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 /** Matches a semicolon, or a quoted text or a comment, in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
@@ -45,6 +45,28 @@ export function outline(statement: string): string {
 /** The words, quoted texts, dots and parentheses of a script, each with its position. */
 export function wordsOf(sql: string): { readonly word: string; readonly index: number }[] {
   return [...sql.matchAll(TOKEN)].flatMap(({ 0: word, index }) => (/^[-/]/.test(word) ? [] : [{ word, index }]));
+}
+
+/** A text in parentheses, including those. */
+export interface Group {
+  /** The word before it, in lower case. */
+  readonly after: string;
+  readonly index: number;
+  readonly text: string;
+}
+
+/** The groups of a script, in the order in which they end. */
+export function groupsOf(sql: string): Group[] {
+  const groups: Group[] = [];
+  const open: Omit<Group, "text">[] = [];
+  let last = "";
+  for (const { word, index } of wordsOf(sql)) {
+    if (word === "(") open.push({ after: last.toLowerCase(), index });
+    const group = word === ")" ? open.pop() : undefined;
+    if (group !== undefined) groups.push({ ...group, text: sql.slice(group.index, index + 1) });
+    last = word;
+  }
+  return groups;
 }
 
 /** Splits CREATE INDEX into the terms in its parentheses, without their order, and the condition after them. */
