@@ -19,6 +19,9 @@ const machineOf = (migrations, store = sqliteStore(open)) =>
     migrations,
     commands: {
       run: (db, [sql, ...values]) => void (values.length > 0 ? db.prepare(sql).run(...values) : db.exec(sql)),
+      runInLoop(db, [sql]) {
+        for (const _ of db.prepare("SELECT * FROM loose").iterate()) db.exec(sql);
+      },
       read: (db, sql, { now }) => ({ ...db.prepare(sql).get(), now }),
     },
     queries: { exec: (db, sql) => void db.exec(sql), all: (db, sql) => db.prepare(sql).all().map(Object.values) },
@@ -145,10 +148,49 @@ async function checkResults({ all, run }) {
     ...formats.map((each) => `strftime(${each}, `),
   ]) {
     for (const rest of ["", ", 'unixepoch'", ", 'auto'", ", '+1 month'", ", 'now'"]) {
-      const sql = `SELECT quote(${start}value${rest})), quote(value) FROM times`;
+      const sql = `SELECT quote(${start}value${rest})) AS result, quote(value) FROM times`;
       assert.deepEqual(await all(sql), native.prepare(sql).all().map(Object.values), sql);
     }
   }
+}
+
+/** On Bun, these calls are rewritten. */
+async function checkJulianDays({ all, replica, run }) {
+  for (const time of ["at", "coalesce(NULL, 'now')", "julianday(loose.at, '+0 days')", "/* none */"]) {
+    const { day, now } = await replica.commands.read(`SELECT "julianday" (${time}) AS day FROM loose`);
+    assert.equal(day, native.prepare("SELECT julianday(?) AS day").get(new Date(now).toISOString()).day, time);
+  }
+  await run(`CREATE TABLE days (due, day); CREATE INDEX of_days ON days (JULIANDAY("due"))`);
+  await run("INSERT INTO days (day) VALUES (julianday(?))", "now");
+  const columns = ["julianday(at)", "1 + julianday(at)", "max(0, julianday(at), 1) || ' julianday(at)'"];
+  const { now, ...row } = await replica.commands.read(`SELECT ${columns} FROM loose ORDER BY 1, julianday(at)`);
+  const expected = native.prepare(`SELECT ${columns} FROM (SELECT ? AS at)`).get(new Date(now).toISOString());
+  assert.deepEqual(row, { ...expected });
+  assert.deepEqual(await all("WITH julianday(n) AS (SELECT 1) SELECT * FROM julianday"), [[1]]);
+  const [plan] = await all("EXPLAIN QUERY PLAN SELECT * FROM days d WHERE julianday(d.due) < julianday('now')");
+  assert.match(plan.at(-1), /USING INDEX of_days/);
+}
+
+async function checkStoredKeywords({ replica, run }) {
+  // No function can be registered during an iteration. better-sqlite3 allows no writes then either.
+  const define = "unsafeMode" in native ? replica.commands.run : replica.commands.runInLoop;
+  for (const sql of [
+    "CREATE INDEX today ON loose (at) WHERE at > CURRENT_DATE",
+    `CREATE UNIQUE INDEX today ON loose (at || "current_time"())`,
+    "CREATE TABLE today (at, age AS /* days */ (unixepoch(CURRENT_TIMESTAMP) - at))",
+    "ALTER TABLE loose ADD age GENERATED ALWAYS AS (current_date)",
+  ]) {
+    await assert.rejects(run(sql), /non-deterministic functions prohibited/, sql);
+    await assert.rejects(define([sql]), /non-deterministic functions prohibited/, sql);
+    await assert.rejects(replica.commands.read(sql), /non-deterministic functions prohibited/, sql);
+  }
+  await define([
+    `CREATE TABLE kept ("current_date", at DEFAULT CURRENT_TIMESTAMP CHECK (at <= CURRENT_TIMESTAMP),
+      copy AS ("current_date" || 'current_time'));
+    -- (not by current_date)
+    CREATE INDEX of_kept ON kept ("current_date");
+    CREATE TABLE copied AS WITH today AS (SELECT CURRENT_DATE AS day) SELECT * FROM today`,
+  ]);
 }
 
 async function checkStoredCalls({ replica, run }) {
@@ -249,7 +291,8 @@ await checkReplay();
 await checkDraws();
 const member = await start(machineOf(LIST));
 assert.equal((await member.all("SELECT DISTINCT id FROM tasks")).length, 2);
-for (const check of [checkClock, checkResults, checkStoredCalls]) await check(member);
+for (const check of [checkClock, checkResults, checkJulianDays, checkStoredKeywords, checkStoredCalls])
+  await check(member);
 await member.replica.stop();
 await checkUnpinned();
 await checkDoubleQuotes();

@@ -15,7 +15,7 @@ import type { Executable } from "../driver.js";
 import type { Sql } from "../scope.js";
 import { outline, splitScript } from "../sql-text.js";
 import type { Overrides } from "./overrides.js";
-import { createTriggers, dropTriggers, listTriggers, MAY_CALL_DATE } from "./stored-calls.js";
+import { createTriggers, dropTriggers, listTriggers, MAY_CALL_DATE, storesKeyword } from "./stored-calls.js";
 import { UnpinnedCalls } from "./unpinned-calls.js";
 
 // These two match an outline.
@@ -24,9 +24,6 @@ const DEFINES = /^(CREATE|ALTER|DROP) /i;
 const ONLY_STORES = /^(CREATE (UNIQUE )?INDEX|ALTER) /i;
 /** A change of `temp_store` drops all temporary triggers. */
 const MAY_UNSETTLE = /\b(CREATE|ALTER|DROP|temp_store\w*)\b/i;
-/** A statement that gives an index or a generated column a keyword such as CURRENT_DATE matches both of these. */
-const KEYWORD = /\bcurrent_(date|time)/i;
-const MAY_STORE = /\b(INDEX\b|AS\s*(\(|\/\*|--))/i;
 
 const byDatabase = new WeakMap<object, PinnedSql>();
 
@@ -113,8 +110,13 @@ export class PinnedSql {
 
   /** Runs a call that may compile a definition. SQLite refuses to store the keywords only while they are volatile. */
   compile<Result>(text: string, call: () => Result): Result {
-    if (!(this.#isExact && KEYWORD.test(text) && MAY_STORE.test(text) && DEFINES.test(outline(text)))) return call();
-    this.overrides.overrideKeywords(false);
+    if (!(this.#isExact && storesKeyword(text))) return call();
+    try {
+      this.overrides.overrideKeywords(false);
+    } catch {
+      // Another statement is running. SQLite reports that as a lock, which would stop the member.
+      throw new RangeError("non-deterministic functions prohibited in an index or a generated column");
+    }
     try {
       return call();
     } finally {
@@ -130,7 +132,7 @@ export class PinnedSql {
       for (const text of isWatched ? partsOf() : []) this.check(text);
       return exec(script);
     }
-    if (!isWatched && !this.#affectsTriggers(script) && !(this.#isExact && KEYWORD.test(script))) {
+    if (!isWatched && !this.#affectsTriggers(script) && !(this.#isExact && storesKeyword(script))) {
       this.#noteDefinition();
       return exec(script);
     }

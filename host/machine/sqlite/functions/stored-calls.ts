@@ -6,7 +6,17 @@
  */
 
 import { type Executable, selectRows } from "../driver.js";
-import { allTokensOf, parseIndex, quoteName, quoteText, wordsOf } from "../sql-text.js";
+import {
+  allTokensOf,
+  groupsOf,
+  nameOf,
+  outline,
+  parseIndex,
+  quoteName,
+  quoteText,
+  splitScript,
+  wordsOf,
+} from "../sql-text.js";
 
 /** For each date function, the positions of the arguments that are times. A missing one means now. */
 export const DATE_FUNCTIONS: ReadonlyMap<string, readonly number[]> = new Map([
@@ -25,6 +35,7 @@ export const HAS_READ = "metalraft_has_read_clock";
 /** The SQL function that makes the date functions refuse those, or accept them again. */
 export const REFUSE = "metalraft_refuse_clock";
 
+const KEYWORD = /^current_(date|time|timestamp)$/i;
 const PREFIX = "metalraft_clock_";
 const DEFINITIONS = `(SELECT type, tbl_name, sql FROM sqlite_master
   WHERE type IN ('table', 'index') AND sql NOT LIKE 'CREATE VIRTUAL %')`;
@@ -59,6 +70,28 @@ export function dropTriggers(db: Executable): void {
   for (const name of listTriggers(db)) db.exec(`DROP TRIGGER temp.${name}`);
 }
 
+/** Whether a script gives an index or a generated column a keyword such as CURRENT_DATE. */
+export function storesKeyword(script: string): boolean {
+  return /current_(date|time)/i.test(script) && splitScript(script).some(definesWithKeyword);
+}
+
+function definesWithKeyword(statement: string): boolean {
+  const words = outline(statement);
+  if (/^CREATE (UNIQUE )?INDEX /i.test(words)) {
+    const { condition, terms } = parseIndex(statement);
+    return [...terms, condition].some(hasKeyword);
+  }
+  // In CREATE TABLE … AS, parentheses after AS hold a query.
+  const hasColumns = /^(ALTER TABLE |CREATE (TEMP\w* )?TABLE (?!.* AS ))/i.test(words);
+  return hasColumns && groupsOf(statement).some(({ after, text }) => after === "as" && hasKeyword(text));
+}
+
+function hasKeyword(sql: string): boolean {
+  // In quotes, it is the name of a column, unless it is called.
+  const isKeyword = (word: string, next?: string) => KEYWORD.test(next === "(" ? nameOf(outline(word)) : word);
+  return wordsOf(sql).some(({ word }, at, words) => isKeyword(word, words[at + 1]?.word));
+}
+
 /** A stored definition may have texts in double quotes, which most drivers refuse in a trigger. */
 function withSingleQuotes(db: Executable, table: string, sql: string): string {
   const columns = selectRows<{ name: string }>(db, ["name"], `pragma_table_xinfo(${quoteText(table)}, 'main')`);
@@ -82,16 +115,10 @@ function matchNewRow(db: Executable, table: string): string {
 
 /** The expressions of a table's CHECKs and generated columns that may call a date function. */
 function storedExpressions(sql: string): string[] {
-  const expressions: string[] = [];
-  const open: { readonly after: string; readonly index: number }[] = [];
-  let last = "";
-  for (const { word, index } of wordsOf(sql)) {
-    if (word === "(") open.push({ after: last.toLowerCase(), index });
-    const group = word === ")" ? open.pop() : undefined;
-    if (group?.after === "as") expressions.push(sql.slice(group.index, index + 1));
+  const expressions = groupsOf(sql).flatMap(({ after, text }) => {
     // Only as a condition does an OR skip its second part, as it does in a CHECK.
-    if (group?.after === "check") expressions.push(`CASE WHEN NOT ${sql.slice(group.index, index + 1)} THEN 0 END`);
-    last = word;
-  }
+    if (after === "check") return [`CASE WHEN NOT ${text} THEN 0 END`];
+    return after === "as" ? [text] : [];
+  });
   return expressions.filter((expression) => MAY_CALL_DATE.test(expression));
 }
