@@ -41,9 +41,6 @@ const PAUSES: Readonly<Record<RestState, { readonly first: number; readonly max:
 /** The failures in a row after which an item that is still listed counts as stuck, and not just as due again. */
 const STUCK_AFTER_FAILURES = 3;
 
-/** The statuses that prove a delivery even after a redirect, because no page answers with them. */
-const ACCEPTED = [201, 202, 204];
-
 interface SlotOwner {
   readonly settings: OutboxSettings;
   readonly ports: OutboxPorts;
@@ -181,14 +178,15 @@ export class Slot {
 
 /**
  * Throws if `send` has returned an HTTP response that does not prove a delivery. `fetch` also resolves for status 500,
- * and for the login page to which a redirect has led. A repeated item is better than a lost one.
+ * and after a redirect that has led to a login page, or has turned the request into a GET without its body. A repeated
+ * item is better than a lost one.
  */
 function checkResponse(result: unknown): unknown {
   if (!isResponse(result)) return result;
   const { ok, redirected, status, url } = result;
-  if (redirected ? ACCEPTED.includes(status) : ok) return result;
+  if (ok && !redirected) return result;
   const target = url.replace(/[?#].*/, "");
-  const hint = `, after a redirect to ${target}, which may be a login page: give fetch the final URL`;
+  const hint = `, after a redirect to ${target}, which may not have got the item: give fetch the final URL`;
   throw new Error(`send returned a response with status ${status}${redirected ? hint : ""}`);
 }
 

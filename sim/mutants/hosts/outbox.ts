@@ -30,7 +30,7 @@ export const OUTBOX_MUTANTS: readonly HostMutant[] = [
     name: "outbox-trusts-a-redirect",
     rule: "An item is not sent if its send was redirected.",
     file: SLOT,
-    text: "redirected ? ACCEPTED.includes(status) : ok",
+    text: "ok && !redirected",
     instead: "ok",
     ...foundBy("after a redirect"),
   },

@@ -115,11 +115,8 @@ describe("an outbox", () => {
     expect(cluster.notices).toEqual([expect.stringContaining("must return plain data, or nothing")]);
   });
 
-  it.each([
-    ["200", new Response("ok")],
-    ["202, after a redirect", redirected(202)],
-  ])("completes an item without a notice if send returns a response of status %s", async (_, response) => {
-    const { cluster, post, recorded } = await setUp(() => response);
+  it("completes an item without a notice if send returns a response of status 200", async () => {
+    const { cluster, post, recorded } = await setUp(() => new Response("ok"));
     await post([1]);
     expect([recorded, cluster.notices]).toEqual([[["sent", { id: 1 }]], []]);
   });
@@ -128,6 +125,7 @@ describe("an outbox", () => {
     ["500", new Response(null, { status: 500 })],
     ["404, after a redirect", redirected(404)],
     ["200, after a redirect", redirected(200)],
+    ["204, after a redirect", redirected(204)],
   ])("keeps an item whose send returns or resolves with a response of status %s", async (status, response) => {
     const { post, recorded } = await setUp((id) => (id === 1 ? response : delay(5).then(() => response)));
     await post([1, 2]);
