@@ -29,7 +29,7 @@ const TRANSFERS: readonly Row[] = [
   ["lends-a-session-to-a-timer", "A timer uses only a session that it has opened itself.", "no other member's session",
     "host/replica/calls/scheduler.ts", "if (!this.#hasSession) return false;",
     "while (!this.#hasSession) this.#session++;"],
-  ["hides-a-timer", "A loaded state counts as a change, whatever its index.", "is read again",
+  ["hides-a-timer", "A loaded state counts as a change, whatever its index.", "hear of a copy",
     "host/replica/state/interpreter.ts", "this.#notifiedAt = 0;", ""],
 ];
 

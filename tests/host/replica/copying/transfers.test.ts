@@ -166,6 +166,17 @@ describe("after a copy, the leader's timer", () => {
   });
 });
 
+it("timers and outboxes hear of a copy that has the index of the last change", async () => {
+  const cluster = new Copies(3);
+  const add = ({ added, id }: Store, member: number) => void added.push(id === member ? "wrong" : "set");
+  const [leader, { id }] = await cluster.startAll(cluster.shop({ commands: { add } }));
+  await cluster.command(leader.id, "add", leader.id);
+  const { calls, operations } = leader as unknown as RunningReplica;
+  const changed = vi.spyOn(calls, "changed");
+  await cluster.settle(operations.resync(id, 5000));
+  expect([await cluster.linesOf(leader.id), changed.mock.calls.length]).toEqual([["set"], 1]);
+});
+
 it("a local query sees a command that was acknowledged from a copy, although a crash has lost that copy", async () => {
   const cluster = new Copies(3);
   const first = {
