@@ -25,7 +25,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   ],
   "replica/divergence/verdicts": [
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
-    ["ends-with-its-leader", "Outliers stay so while the member that serves is away.",
+    ["ends-with-its-leader", "An outlier stays so, even if only its own note remembers the verdict.",
       COMPARISON, "sortedIds(outliers, noted)", "sortedIds(outliers, noted.slice(0, 0))"],
     ["is-sent-once", "The leader repeats a verdict.", COMPARISON, "sortedIds(this.result.outliers, this.decision", "sortedIds([], this.decision"],
     ["passes-the-lead-around", "A wrong leader hands over only to a better member.",

@@ -276,6 +276,20 @@ describe("a member that a majority has found wrong", () => {
     expect(await cluster.answers()).toBe("a a -");
   });
 
+  it("keeps the lead while the only other voter is wrong too", async () => {
+    const cluster = await new Cluster(notes, "abbaa").run();
+    const { node } = cluster.leading;
+    const roles = (id: number) => (id > 3 ? MemberRole.LEARNER : MemberRole.VOTER);
+    await cluster.settle(node.reconfigure(node.members().map((member) => ({ ...member, roles: roles(member.id) }))));
+    await cluster.sleep(2000);
+    await cluster.diverge("tell");
+    await cluster.stop(1);
+    await cluster.sleep(3000);
+    const { term } = cluster.leading.node;
+    await cluster.sleep(5000);
+    expect([cluster.leading.node.term, await cluster.answers()]).toEqual([term, "- - a a"]);
+  });
+
   it("sends its snapshot once a resync has chosen it, and serves", async () => {
     const cluster = await strand();
     await cluster.resync(3);
@@ -414,6 +428,20 @@ describe("a cluster of an earlier release", () => {
     await cluster.diverge("note");
     await cluster.compare();
     expect(await cluster.answers()).toBe(answers);
+  });
+
+  it("keeps a member wrong after the others have forgotten why, and no majority is left", async () => {
+    const cluster = new Cluster(notes, "aab");
+    await cluster.run(cluster.ids, cluster.earlierRelease);
+    await cluster.run();
+    await cluster.diverge("note");
+    await cluster.compare();
+    await cluster.stop(1, 2, 3);
+    await cluster.run([3, 1]);
+    await cluster.sleep(3000);
+    await cluster.compare();
+    expect(await cluster.answers()).toBe("a -");
+    expect(cluster.member(1).node.health.corruption).toMatchObject({ outliers: [3], disputed: [] });
   });
 });
 
