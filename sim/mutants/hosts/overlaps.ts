@@ -252,7 +252,7 @@ export const OVERLAP_MUTANTS: readonly HostMutant[] = [
   {
     ...RESYNC,
     name: "overlap-stop-drops-a-chosen-state",
-    rule: "A clean stop saves the state that a resync has chosen, even against the majority.",
+    rule: "A clean stop saves a state that differs from the majority's, because a resync may choose it.",
     file: "host/replica/divergence/clean-stop.ts",
     text: "if (queue.isSealed) return;",
     instead: "if (queue.isSealed || node.isCorrupt) return interpreter.journal.clear();",

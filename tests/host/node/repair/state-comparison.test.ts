@@ -141,14 +141,20 @@ test("the odd one out gives no snapshot to a peer that repairs its disk, even wh
   await cluster.settle(Promise.all(cluster.ids.map((id) => cluster.member(id).node.renewSnapshot())));
   await cluster.write(10);
   await cluster.sleep(500);
-  await cluster.stop(1, 2, 3);
+  // Member 3 loses an entry that member 2 lacks, so its own repair waits for member 1.
+  await cluster.stop(2);
+  await cluster.until(() => cluster.leaderNow === 1);
+  await cluster.write(2);
+  await cluster.stop(1, 3);
   cluster.flip(2, { file: cluster.files(2, SNAPSHOT)[0] as string, at: 150 });
-  cluster.flip(3, cluster.find(3, 7));
+  cluster.flip(3, cluster.find(3, 15));
+  // Without this entry, member 2 needs a snapshot.
+  for (const id of [2, 3]) cluster.flip(id, cluster.find(id, 1));
   await cluster.start(3, 2);
   await cluster.sleep(10_000);
   expect(cluster.member(2).machine.applied).not.toContain("wrong");
   await cluster.start(1);
-  await cluster.until(() => cluster.member(2).machine.applied.length === 15);
+  await cluster.until(() => cluster.member(2).machine.applied.length === 17);
   expect(cluster.member(2).machine.applied).toEqual(cluster.written);
 });
 

@@ -177,6 +177,28 @@ it("timers and outboxes hear of a copy that has the index of the last change", a
   expect([await cluster.linesOf(leader.id), changed.mock.calls.length]).toEqual([["set"], 1]);
 });
 
+it("a local query waits for the commands of a recorded copy, although nothing else holds the member back", async () => {
+  const cluster = new Copies(3);
+  const list = defineMachine({
+    name: "list",
+    initial: (): string[] => [],
+    commands: { add: (lines: string[], line: string) => lines.push(line) },
+    queries: { lines: (lines: string[]) => lines },
+  });
+  const [leader, { id }] = await cluster.startAll(list);
+  await cluster.command(id, "add", "run");
+  await cluster.settle(cluster.member(id).node.snapshot());
+  const { record } = cluster.operationsOf(id).parts;
+  await cluster.settle(record.update({ copiedIndex: leader.node.status.lastIndex + 1 }));
+  await cluster.crash(id);
+  await cluster.command(leader.id, "add", "copied");
+  await cluster.crash(...cluster.running.keys());
+  const lines = (await cluster.start(list, id)).queries.lines(undefined, { consistency: "local" });
+  await cluster.sleep(1000);
+  for (const other of cluster.ids) if (other !== id) await cluster.start(list, other);
+  expect(await cluster.settle(lines)).toEqual(["run", "copied"]);
+});
+
 it("a local query sees a command that was acknowledged from a copy, although a crash has lost that copy", async () => {
   const cluster = new Copies(3);
   const first = {

@@ -149,6 +149,15 @@ describe("resync", () => {
     await cluster.expectMended("22");
   });
 
+  it("keeps the state of an outvoted source that is stopped before it is chosen", async () => {
+    const cluster = await split([22, 24, 24]);
+    await cluster.until(() => cluster.member(1).node.isCorrupt);
+    await cluster.stop(1);
+    await cluster.run(1, 24);
+    await cluster.resync(1);
+    await cluster.expectMended("22");
+  });
+
   it("leaves no snapshot of the old state to fall back on", async () => {
     const cluster = await split([22, 24, 24]);
     await cluster.settle(cluster.member(2).node.snapshot());
