@@ -122,13 +122,12 @@ export function isStarved({ members }: Pick<Task["world"], "members">, { leader,
 function watchStarvation({ world }: Task): () => LedgerHost | undefined {
   let since = world.milliseconds;
   return () => {
-    const starved = world.hosts.find(
-      ({ state, up }) => state !== "retired" && up !== undefined && isStarved(world, up),
-    );
+    // The start of a new member does not end without the snapshot.
+    const starved = world.hosts
+      .flatMap(({ hasJoined, replica, state, up }) => (state === "retired" ? [] : ((hasJoined ? up : replica) ?? [])))
+      .find((replica) => isStarved(world, replica));
     if (starved === undefined) since = world.milliseconds;
-    return world.milliseconds - since > REQUEST_MS
-      ? world.members.find(({ id }) => id === starved?.up?.leader)
-      : undefined;
+    return world.milliseconds - since > REQUEST_MS ? world.members.find(({ id }) => id === starved?.leader) : undefined;
   };
 }
 
