@@ -48,6 +48,7 @@ class Process {
   #loads = 0;
   #copiedAt: number | undefined;
   #lastCommand = 0;
+  #heardFirst: readonly ProgramStatus[] | undefined;
 
   constructor(
     readonly host: LedgerHost,
@@ -78,6 +79,12 @@ class Process {
       history.sessions = [...new Set([session, ...history.sessions])].slice(0, COMPARED_SESSIONS);
     });
     before(interpreter, "notify", () => (this.#lastCommand = lastRun));
+    before(interpreter, "apply", () => (this.#heardFirst ??= this.#statuses.slice(1)));
+  }
+
+  /** The member's own status, and then those of its peers. */
+  get #statuses(): ProgramStatus[] {
+    return this.replica.operations["guards"].monitor.statuses().flatMap(([, each]) => each ?? []);
   }
 
   get hasChanged(): boolean {
@@ -106,7 +113,7 @@ class Process {
     const { peers, phases, record } = operations["context"];
     const { indexes } = operations["snapshots"];
     const { changePending, leader, snapshotIndex } = node.status;
-    const [status, ...heard] = operations["guards"].monitor.statuses().flatMap(([, each]) => each ?? []);
+    const [status, ...heard] = this.#statuses;
     const { changedAt, completedIndex, index, journal, resumedAt, storedIndex } = interpreter;
     // Until its record is on the disk, a migration may still fail in the next run.
     const isSettled = index === completedIndex && record.facts.migratedAt === record.durableFacts.migratedAt;
@@ -119,6 +126,7 @@ class Process {
       durable: record.durableFacts,
       status: status as ProgramStatus,
       heard,
+      heardFirst: this.#heardFirst ?? [],
       index,
       completedIndex,
       changedAt,

@@ -69,6 +69,8 @@ export interface Member {
   /** What the member tells its peers, and the latest statuses of those that respond. */
   readonly status: ProgramStatus;
   readonly heard: readonly ProgramStatus[];
+  /** Their statuses when this process began its first entry. */
+  readonly heardFirst: readonly ProgramStatus[];
 
   /* The positions of the interpreter, which alone writes them. */
   /** The last entry that has begun. */
@@ -322,7 +324,7 @@ const JOINS = {
   },
   "joiners-have-a-state": {
     says: "A new member does not begin with a command that, by its peers' word, the log cannot rebuild.",
-    step: ({ facts, heard, isNew, lastCommand, leader, peers }, before) =>
+    step: ({ facts, heard, heardFirst, isNew, lastCommand, leader, peers }, before) =>
       lastCommand === before.lastCommand ||
       (lastCommand > (facts.restoredIndex ?? 0) &&
         (!isNew ||
@@ -332,7 +334,8 @@ const JOINS = {
           heard.length === 0 ||
           // It asks the leader, whose word is not in `heard` until the replay has reached the leader's own join.
           !peers.includes(leader) ||
-          heard.some(({ resumedAt = 0 }) => resumedAt < lastCommand))),
+          // A peer that restarts while the member runs a slow migration does not take its word back.
+          [...heardFirst, ...heard].some(({ resumedAt = 0 }) => resumedAt < lastCommand))),
   },
 } satisfies Record<string, Invariant>;
 
