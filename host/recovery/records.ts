@@ -141,7 +141,8 @@ function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord
     if (firstChanged <= before.lastIndex && fileSystem.list(directory).includes(OUTCOMES_FILE))
       await fileSystem.remove(`${directory}/${OUTCOMES_FILE}`);
     await record.update({
-      ...renewedFacts(facts, renewal, []),
+      // The peers that have left show that this member has not always run alone, and so may keep the option `join`.
+      ...renewedFacts(facts, renewal, Object.keys(facts.storages).map(Number)),
       id: own.id,
       identity: String(newIdentity(renewal)),
       hasLeft: false,
@@ -176,7 +177,7 @@ function renewRoster(
 function renewedFacts(
   { formerMembers = [], storages }: MemberFacts,
   { before, own }: Renewal,
-  initial: readonly NodeId[],
+  earlier: readonly NodeId[],
 ): MemberFacts {
   const storage = storages[own.id];
   const latest = before.configuration?.members.map(({ id }) => id) ?? [];
@@ -184,7 +185,7 @@ function renewedFacts(
     storages: storage === undefined ? {} : { [own.id]: storage },
     hasLog: true,
     minLeaderIndex: before.lastIndex + 1,
-    formerMembers: [...new Set([...formerMembers, ...initial, ...latest])],
+    formerMembers: [...new Set([...formerMembers, ...earlier, ...latest])],
   };
 }
 

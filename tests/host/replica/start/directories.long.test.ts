@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { MemoryNetwork, type ReplicaOptions, startReplica } from "../../../../host/index.js";
+import { MemoryNetwork, type ReplicaOptions, StoppedNode, startReplica } from "../../../../host/index.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { journal } from "../machines.js";
 
@@ -123,4 +123,14 @@ it("a lone replica grows as its refusal says, and still starts with join when th
   await second.leave();
   await first.stop();
   expect(await outcomeOf({ data, network, ...JOIN })).toMatch(NOT_JOINED);
+});
+
+it("the last member still starts with join after a recovery", async () => {
+  const network = new MemoryNetwork();
+  const data = await prepare("last member", network, false, true);
+  const node = new StoppedNode({ id: 3, directory: data });
+  await node.read();
+  await node.write([{ id: 3, address: "three" }]);
+  node.release();
+  expect((await outcomeOf({ data, network, ...JOIN })).replaceAll(data, "DATA")).toMatch(LAST);
 });
