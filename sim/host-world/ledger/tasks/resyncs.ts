@@ -118,16 +118,21 @@ export function isStarved({ members }: Pick<Task["world"], "members">, { leader,
   return up.node.isCorrupt || up.operations["guards"].withholdsState;
 }
 
+/** Like {@link isStarved}, also for a new member, whose start does not end without that snapshot. */
+export function awaitsWithheldSnapshot(world: Task["world"], { hasJoined, replica, up }: LedgerHost): boolean {
+  const running = hasJoined ? up : replica;
+  return running !== undefined && isStarved(world, running);
+}
+
 /** The leader, if it has withheld its snapshot from a member for a while. Only a resync from it is then sure to end. */
 function watchStarvation({ world }: Task): () => LedgerHost | undefined {
   let since = world.milliseconds;
   return () => {
-    // The start of a new member does not end without the snapshot.
-    const starved = world.hosts
-      .flatMap(({ hasJoined, replica, state, up }) => (state === "retired" ? [] : ((hasJoined ? up : replica) ?? [])))
-      .find((replica) => isStarved(world, replica));
+    const starved = world.hosts.find((host) => host.state !== "retired" && awaitsWithheldSnapshot(world, host));
     if (starved === undefined) since = world.milliseconds;
-    return world.milliseconds - since > REQUEST_MS ? world.members.find(({ id }) => id === starved?.leader) : undefined;
+    return world.milliseconds - since > REQUEST_MS
+      ? world.members.find(({ id }) => id === starved?.replica?.leader)
+      : undefined;
   };
 }
 

@@ -8,6 +8,7 @@ import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { digestOf, type LedgerCode } from "../machine.js";
 import { SNAPSHOT_FAULTS } from "../settings.js";
+import { awaitsWithheldSnapshot } from "./resyncs.js";
 
 /** The ms between two checks of a condition that the operator waits for. */
 export const POLL_MS = 100;
@@ -95,7 +96,9 @@ export class Task {
   /** Rolls a release out, and waits until it is active. */
   async deploy(code: LedgerCode): Promise<void> {
     const { world } = this;
-    await this.rollOut(code, "the activation of its release", () => isActive(code, world.members));
+    // A member that is refused its snapshot catches up only after the resync, which comes after the correction.
+    const awaited = () => world.members.filter((host) => !awaitsWithheldSnapshot(world, host));
+    await this.rollOut(code, "the activation of its release", () => isActive(code, awaited()));
     world.code = code;
   }
 }
