@@ -70,7 +70,8 @@ export class Upgrades implements LeaderDuties {
 
   /**
    * Whether the state is still that of a backup with older rules than those of the release that has restored it. The
-   * new cluster's first command gets that release's rules. Later ones come with an upgrade, which waits for all members.
+   * new cluster's first command gets that release's rules. Later rules come with an upgrade, which waits for all
+   * members.
    */
   get #hasRestoredRules(): boolean {
     const { interpreter, record } = this.#context;

@@ -162,7 +162,7 @@ describe("the cluster version", () => {
     expect(await cluster.settle(one.commands.issue())).toMatch(UUID);
   });
 
-  it("waits for the last member of a cluster that an earlier release has restored, also before any command", async () => {
+  it("waits for all members of a cluster that an earlier release has restored, also before any command", async () => {
     const cluster = new VirtualCluster(3);
     const previous = { runtime: { ...cluster.runtime, maxClusterVersion: ClusterVersion.PINNED } };
     const [up] = await cluster.startAll(tickets, () => previous);
