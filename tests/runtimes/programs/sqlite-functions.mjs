@@ -19,6 +19,7 @@ const machineOf = (migrations, store = sqliteStore(open)) =>
     migrations,
     commands: {
       run: (db, [sql, ...values]) => void (values.length > 0 ? db.prepare(sql).run(...values) : db.exec(sql)),
+      runPrepared: (db, sql) => void db.prepare(sql).run(),
       runInLoop(db, [sql]) {
         for (const _ of db.prepare("SELECT * FROM loose").iterate()) db.exec(sql);
       },
@@ -182,7 +183,7 @@ async function checkStoredKeywords({ replica, run }) {
   ]) {
     await assert.rejects(run(sql), /non-deterministic functions prohibited/, sql);
     await assert.rejects(define([sql]), /non-deterministic functions prohibited/, sql);
-    await assert.rejects(replica.commands.read(sql), /non-deterministic functions prohibited/, sql);
+    await assert.rejects(replica.commands.runPrepared(sql), /non-deterministic functions prohibited/, sql);
   }
   await define([
     `CREATE TABLE kept ("current_date", at DEFAULT CURRENT_TIMESTAMP CHECK (at <= CURRENT_TIMESTAMP),
