@@ -3,7 +3,7 @@
 import { MemberRole } from "../../../host/core/abi.js";
 import { isResyncPending } from "../../../host/replica/context.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
-import { isStarved } from "./tasks/resyncs.js";
+import { isStarved } from "./starvation.js";
 
 /** Why a majority may serve no calls while the other members stay away; undefined if it must serve them. */
 export function findException(world: LedgerContext, majority: readonly LedgerHost[]): string | undefined {

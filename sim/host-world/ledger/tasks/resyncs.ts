@@ -1,9 +1,9 @@
 /** The operator mends members that differ. If they can see the difference, only their notice prompts a resync. */
 
-import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
 import type { Limit, View } from "../oracle.js";
 import { mayLoseWrites } from "../settings.js";
+import { awaitsWithheldSnapshot, isStarved } from "../starvation.js";
 import type { Task } from "./task.js";
 
 /** The ms that a request may take, and for which the operator looks for a moment to compare the members. */
@@ -109,19 +109,6 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
     return isSame && each?.unsaved.includes(hosts[at]?.id ?? 0) === false;
   });
   return isDone ? orders[0]?.from : undefined;
-}
-
-/** Whether a replica needs a snapshot that its leader withholds, until a resync chooses that leader's state. */
-export function isStarved({ members }: Pick<Task["world"], "members">, { leader, node }: RunningReplica): boolean {
-  const up = members.find(({ id }) => id === leader)?.up;
-  if (up === undefined || node.status.lastIndex >= up.node.status.snapshotIndex) return false;
-  return up.node.isCorrupt || up.operations["guards"].withholdsState;
-}
-
-/** Like {@link isStarved}, also for a new member, whose start does not end without that snapshot. */
-export function awaitsWithheldSnapshot(world: Task["world"], { hasJoined, replica, up }: LedgerHost): boolean {
-  const running = hasJoined ? up : replica;
-  return running !== undefined && isStarved(world, running);
 }
 
 /** The leader, if it has withheld its snapshot from a member for a while. Only a resync from it is then sure to end. */

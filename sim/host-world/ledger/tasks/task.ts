@@ -8,7 +8,7 @@ import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { digestOf, type LedgerCode } from "../machine.js";
 import { SNAPSHOT_FAULTS } from "../settings.js";
-import { awaitsWithheldSnapshot } from "./resyncs.js";
+import { awaitsWithheldSnapshot } from "../starvation.js";
 
 /** The ms between two checks of a condition that the operator waits for. */
 export const POLL_MS = 100;
