@@ -3,8 +3,8 @@
  * signal, but Node can only create one together with a new session. That would cut the job off from the terminal, and
  * from a supervisor that kills our group. So the job's processes are looked up in the table of processes.
  *
- * Every descendant is a step of the job, also in a session of its own: nothing tells a daemon from a step under `su
- * -c`.
+ * Every descendant is a step of the job, also in a session of its own: nothing tells a daemon from a step under
+ * `su -c`.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
