@@ -172,6 +172,20 @@ async function checkJulianDays({ all, replica, run }) {
   assert.match(plan.at(-1), /USING INDEX of_days/);
 }
 
+/** On Bun, a view's or a trigger's call cannot be rewritten, so its column refuses the clock. */
+async function checkStoredTimes({ all, run }) {
+  await run(`CREATE VIEW ages AS SELECT julianday(v."began") AS a, julianday(datetime(ended)) AS b FROM visits v;
+    CREATE TABLE visits (began, ended, paid, day, note); CREATE TABLE others (began);
+    CREATE TRIGGER pay AFTER INSERT ON visits BEGIN UPDATE visits SET day = julianday(new.paid); END`);
+  await run("INSERT INTO visits VALUES ('2027-03-01', 'now', NULL, NULL, 'now'); INSERT INTO others VALUES ('now')");
+  for (const sql of ["INSERT INTO visits (paid) VALUES (?)", "UPDATE visits SET began = ?"]) {
+    const written = run(sql, "Now");
+    await ("Bun" in globalThis ? assert.rejects(written, /visits\.(paid|began).*julianday\(datetime/) : written);
+  }
+  if ("Bun" in globalThis) assert.deepEqual(await all("SELECT began FROM visits"), [["2027-03-01"]]);
+  await run("DROP VIEW ages; DROP TRIGGER pay; UPDATE visits SET began = 'now'; ALTER TABLE visits DROP COLUMN paid");
+}
+
 async function checkStoredKeywords({ replica, run }) {
   // No function can be registered during an iteration. better-sqlite3 allows no writes then either.
   const define = "unsafeMode" in native ? replica.commands.run : replica.commands.runInLoop;
@@ -292,7 +306,14 @@ await checkReplay();
 await checkDraws();
 const member = await start(machineOf(LIST));
 assert.equal((await member.all("SELECT DISTINCT id FROM tasks")).length, 2);
-for (const check of [checkClock, checkResults, checkJulianDays, checkStoredKeywords, checkStoredCalls])
+for (const check of [
+  checkClock,
+  checkResults,
+  checkJulianDays,
+  checkStoredTimes,
+  checkStoredKeywords,
+  checkStoredCalls,
+])
   await check(member);
 await member.replica.stop();
 await checkUnpinned();

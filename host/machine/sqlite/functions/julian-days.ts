@@ -3,7 +3,7 @@
  * gets its time from one that is overridden: `julianday(…)` becomes `julianday(strftime('%J', …))`, which has the same
  * value to the millisecond. Any argument may turn out to be 'now', so all calls are rewritten, with two exceptions:
  *
- * - those in a definition, which the schema keeps;
+ * - those in a definition, which the schema keeps (see stored-times.ts);
  * - those that an index has, which SQLite would no longer use. An index refuses 'now', so its table has none.
  */
 
@@ -81,14 +81,19 @@ export class JulianDays {
 }
 
 /** The arguments of each call. */
-function callsIn(sql: string): Group[] {
+export function callsIn(sql: string): Group[] {
   return groupsOf(sql).filter(({ after }) => unquote(after) === "julianday");
+}
+
+/** The words of a text in lower case, and without the quotes of names. */
+export function namesIn(sql: string): string[] {
+  return tokensOf(sql.toLowerCase()).map(unquote);
 }
 
 /** Equal for two calls that differ only in spelling, or in the tables that they name before their columns. */
 function keyOf({ text }: Group): string {
-  const tokens = tokensOf(text.toLowerCase()).filter((token, at, all) => token !== "." && all[at + 1] !== ".");
-  return tokens.map(unquote).join(" ");
+  const names = namesIn(text).filter((name, at, all) => name !== "." && all[at + 1] !== ".");
+  return names.join(" ");
 }
 
 function unquote(name: string): string {

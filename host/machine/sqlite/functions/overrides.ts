@@ -91,6 +91,11 @@ export class Overrides {
     this.#draws = 0;
   }
 
+  /** Whether `julianday` alone keeps SQLite's clock under the rules of `Pin.isExact`. */
+  get sparesJulianDay(): boolean {
+    return this.#lacksReals && this.pinsDates;
+  }
+
   /** Whether `julianday` returns integers for good, as earlier entries need it. No driver can remove a function. */
   get roundsJulianDays(): boolean {
     return this.#lacksReals && this.#hasJulianDay;

@@ -16,6 +16,7 @@ import type { Sql } from "../scope.js";
 import { outline, splitScript } from "../sql-text.js";
 import type { Overrides } from "./overrides.js";
 import { createTriggers, dropTriggers, listTriggers, MAY_CALL_DATE, storesKeyword } from "./stored-calls.js";
+import { guardStoredTimes } from "./stored-times.js";
 import { UnpinnedCalls } from "./unpinned-calls.js";
 
 // These two match an outline.
@@ -156,9 +157,13 @@ export class PinnedSql {
     return this.overrides.pinsDates && this.#state !== "unpinnable";
   }
 
+  get #guardsTimes(): boolean {
+    return this.#isExact && this.overrides.sparesJulianDay;
+  }
+
   #affectsTriggers(text: string): boolean {
     if (this.overrides.pin === undefined || !this.#needsTriggers) return false;
-    return MAY_CALL_DATE.test(text) || listTriggers(this.raw).length > 0;
+    return this.#guardsTimes || MAY_CALL_DATE.test(text) || listTriggers(this.raw).length > 0;
   }
 
   #define<Result>(text: string, call: () => Result): Result {
@@ -180,5 +185,6 @@ export class PinnedSql {
     if (!this.#needsTriggers) return;
     dropTriggers(this.raw);
     createTriggers(this.raw, this.#isExact);
+    if (this.#guardsTimes) guardStoredTimes(this.raw);
   }
 }

@@ -34,9 +34,10 @@ export const MAY_CALL_DATE = new RegExp(`\\b(${[...DATE_FUNCTIONS.keys()].join("
 export const HAS_READ = "metalraft_has_read_clock";
 /** The SQL function that makes the date functions refuse those, or accept them again. */
 export const REFUSE = "metalraft_refuse_clock";
+/** Begins the name of each temporary trigger. */
+export const PREFIX = "metalraft_clock_";
 
 const KEYWORD = /^current_(date|time|timestamp)$/i;
-const PREFIX = "metalraft_clock_";
 const DEFINITIONS = `(SELECT type, tbl_name, sql FROM sqlite_master
   WHERE type IN ('table', 'index') AND sql NOT LIKE 'CREATE VIRTUAL %')`;
 
