@@ -202,7 +202,9 @@ export class MemberChanges {
       if (this.#context.signal.aborted)
         throw new StoppedError(`the replica has stopped: it may or may not ${verb}`, false);
       if (signal?.aborted === true || runtime.now() >= deadline) {
-        const obstacle = response?.obstacle ?? `no leader has agreed within ${timeout} ms`;
+        // A leader whose state may be wrong withholds the snapshot that a new member needs.
+        const hint = node.status.leader === 0 ? "" : ' (if "metalraft status" shows members that differ, resync first)';
+        const obstacle = response?.obstacle ?? `no leader has agreed within ${timeout} ms${hint}`;
         const reason = signal?.aborted === true ? "the signal was aborted" : obstacle;
         throw new OutcomeUnknownError(`${reason}: member ${id} may or may not ${verb}. Try again to complete it`, {
           cause: signal?.reason,

@@ -276,6 +276,12 @@ describe("a member that a majority has found wrong", () => {
     expect(await cluster.answers()).toBe("a a -");
   });
 
+  it("sends none to a new member either, whose error leads to a resync", async () => {
+    const cluster = await strand();
+    const started = cluster.start(notes("a"), 4, { contact: 3, replaces: 1, timeout: 5000 });
+    await expect(started).rejects.toThrow("resync first");
+  });
+
   it("keeps the lead while the only other voter is wrong too", async () => {
     const cluster = await new Cluster(notes, "abbaa").run();
     const { node } = cluster.leading;
