@@ -13,7 +13,7 @@ export function isStarved({ members }: Members, { leader, node }: RunningReplica
 }
 
 /** Like {@link isStarved}, also for a new member, whose start does not end without that snapshot. */
-export function awaitsWithheldSnapshot(world: Members, { hasJoined, replica, up }: LedgerHost): boolean {
+export function isHostStarved(world: Members, { hasJoined, replica, up }: LedgerHost): boolean {
   const running = hasJoined ? up : replica;
   return running !== undefined && isStarved(world, running);
 }

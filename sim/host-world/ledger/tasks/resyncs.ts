@@ -3,7 +3,7 @@
 import { LEADERS_SNAPSHOT, type LedgerHost } from "../host.js";
 import type { Limit, View } from "../oracle.js";
 import { mayLoseWrites } from "../settings.js";
-import { awaitsWithheldSnapshot, isStarved } from "../starvation.js";
+import { isHostStarved, isStarved } from "../starvation.js";
 import type { Task } from "./task.js";
 
 /** The ms that a request may take, and for which the operator looks for a moment to compare the members. */
@@ -115,7 +115,7 @@ export function completedSource(hosts: readonly LedgerHost[]): number | undefine
 function watchStarvation({ world }: Task): () => LedgerHost | undefined {
   let since = world.milliseconds;
   return () => {
-    const starved = world.hosts.find((host) => host.state !== "retired" && awaitsWithheldSnapshot(world, host));
+    const starved = world.hosts.find((host) => host.state !== "retired" && isHostStarved(world, host));
     if (starved === undefined) since = world.milliseconds;
     return world.milliseconds - since > REQUEST_MS
       ? world.members.find(({ id }) => id === starved?.replica?.leader)

@@ -8,7 +8,7 @@ import type { Callers } from "../clients/callers.js";
 import type { LedgerContext, LedgerHost } from "../host.js";
 import { digestOf, type LedgerCode } from "../machine.js";
 import { SNAPSHOT_FAULTS } from "../settings.js";
-import { awaitsWithheldSnapshot } from "../starvation.js";
+import { isHostStarved } from "../starvation.js";
 
 /** The ms between two checks of a condition that the operator waits for. */
 export const POLL_MS = 100;
@@ -97,7 +97,7 @@ export class Task {
   async deploy(code: LedgerCode): Promise<void> {
     const { world } = this;
     // A member that is refused its snapshot catches up only after the resync, which comes after the correction.
-    const awaited = () => world.members.filter((host) => !awaitsWithheldSnapshot(world, host));
+    const awaited = () => world.members.filter((host) => !isHostStarved(world, host));
     await this.rollOut(code, "the activation of its release", () => isActive(code, awaited()));
     world.code = code;
   }
