@@ -182,7 +182,7 @@ it("a command cannot send another after an await either, while other code can", 
         store.index = index;
       },
       *snapshot() {},
-      restore() {},
+      async restore() {},
       commands: {
         inner: () => "ran",
         async outer() {
