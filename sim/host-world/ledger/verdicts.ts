@@ -38,10 +38,15 @@ export function watchVerdicts(
   });
   if (comparedState === undefined || comparison === undefined) return options;
   let view: View | undefined;
+  /** The digests since the last result. The rounds of two leaders may overlap, and a result does not name its own. */
+  let digests = 0;
   const onResult = (differing: readonly number[], compared: readonly number[]) => {
     comparison.onResult?.(differing, compared);
     const { id, up } = host;
     if (up === undefined || view === undefined || !compared.includes(id)) return;
+    const isAmbiguous = digests > 1;
+    digests = 0;
+    if (isAmbiguous) return void judged.delete(up);
     const { isProven, resync } = up.operations.parts.record.facts;
     const { disputed = [], largestGroup } = up.node.health.corruption ?? {};
     // The members of a cluster that began with an earlier release may all serve.
@@ -59,6 +64,7 @@ export function watchVerdicts(
     ...options,
     comparison: { ...comparison, onResult },
     comparedState() {
+      digests++;
       (options.machine as QueuedMachine).run(() => (view = host.view));
       return comparedState();
     },
