@@ -132,6 +132,8 @@ export class LedgerHost extends ReplicaHost {
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
   /** The spans in which this member computes other states. They stay, so a replay would bring the old state back. */
   readonly drifts: Drift[] = [];
+  /** The span that an upgrade has taken out of `drifts`. */
+  earlierDrift: Drift | undefined;
   /** The member's latest state, as the oracle sees it. */
   view: View | undefined;
   storedAt = 0;

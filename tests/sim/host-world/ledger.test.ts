@@ -144,6 +144,8 @@ describe("a world of replicas", () => {
     ["a request to rehearse the active version arrives late", 146400193],
     ["a power failure makes the source of a resync forget a disputed command", 146400149],
     ["the only member with METALRAFT_SKIP is cut off", 339200117],
+    ["the comparisons of two leaders overlap", 984400096],
+    ["a member waits for the state of its only peer, whose replay fails after an upgrade", 984400397],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });

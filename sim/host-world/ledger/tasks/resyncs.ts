@@ -128,6 +128,14 @@ function isStuck(source: LedgerHost): boolean {
   return /migrate\(\)|has another outcome/.test(source.told.at(-1) ?? "");
 }
 
+/** If all other members wait for its state, the operator follows this one's error, and starts its earlier program. */
+function rollBackLastSource({ joined }: Task, unfit: LedgerHost): void {
+  const isWaiting = (host: LedgerHost) => host === unfit || host.up?.operations["guards"].previous.isHealing === true;
+  if (unfit.earlierDrift === undefined || !isStuck(unfit) || !joined.every(isWaiting)) return;
+  unfit.drifts.push(unfit.earlierDrift);
+  unfit.earlierDrift = undefined;
+}
+
 /** Whether members wait for an earlier resync that only a new order can end. */
 function hasStuckOrder({ members }: Task["world"]): boolean {
   const sources = members.map(({ up }) => up?.operations.parts.record.facts.resync?.from);
@@ -144,6 +152,7 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
   let number = 0;
   await task.until("a member to take the order of a resync", async () => {
     await tend(task);
+    if (unfit !== undefined && task.joined.length > 1) rollBackLastSource(task, unfit);
     source = preferred !== undefined && isFit(preferred) ? preferred : random.pick(task.joined.filter(isFit));
     number = await order(task, source, task.pickMember());
     return number > 0;

@@ -23,7 +23,7 @@ export async function split(task: Task): Promise<void> {
   await world.sleep(random.below(MAX_PAUSE_MS));
   // Its replay has other outcomes than its first run, which may stop it at every start.
   const [unfit] = isUpgraded ? drifting : [];
-  unfit?.drifts.pop();
+  if (unfit !== undefined) unfit.earlierDrift = unfit.drifts.pop();
   unfit?.end("kill");
   const ordersEarly = changesMind && unfit === undefined && task.joined.length > 2;
   const wasStable = world.operator.watchMembers();
