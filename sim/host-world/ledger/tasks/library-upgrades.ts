@@ -23,6 +23,7 @@ export async function upgradeLibrary(task: Task): Promise<void> {
   // No two members agree, so none may be shut out. A release with `PINNED` has chosen one of them already.
   const mayDiffer = others.length > 0 && first.earlierVersion < ClusterVersion.PINNED;
   const differing = mayDiffer && random.oneIn(2) ? task.joined : [];
+  const wasStable = world.operator.watchMembers();
   if (differing.length > 0) await drift(task, differing, (at) => at + 1, false);
   await install(first, false);
   // Only a member that still has the earlier release makes that safe.
@@ -39,7 +40,9 @@ export async function upgradeLibrary(task: Task): Promise<void> {
   if (differing.length === 0) return;
   await world.within(MIXED_MS, async () => world.leader()?.node.compareStates());
   const outliers = differing.filter(({ up }) => up?.node.isCorrupt).length;
-  if (2 * outliers >= differing.length) world.violate("verdicts", `an upgrade shuts out ${outliers} members`);
+  // A new member copies a state, which may give that one a majority.
+  if (wasStable() && 2 * outliers >= differing.length)
+    world.violate("verdicts", `an upgrade shuts out ${outliers} members`);
   await mend(task, { isSilent: () => true });
   world.probe("upgrades of members that differ");
 }
