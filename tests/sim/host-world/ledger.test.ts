@@ -146,6 +146,8 @@ describe("a world of replicas", () => {
     ["the only member with METALRAFT_SKIP is cut off", 339200117],
     ["the comparisons of two leaders overlap", 984400096],
     ["a member waits for the state of its only peer, whose replay fails after an upgrade", 984400397],
+    ["a new member gives one of the differing states a majority during an upgrade", 984400862],
+    ["the only member that has finished a skipped command is removed, after others have copied it", 984401074],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });

@@ -16,7 +16,7 @@ interface Plan {
   /** A member that cannot be the source of a resync. */
   readonly unfit?: LedgerHost | undefined;
   /** The kind of notice that the first resync waits for. By default, any alarm will do. */
-  readonly notice?: string;
+  readonly notice?: () => string | undefined;
   /** Tells whether the members can compare no outcome that differs, so that only a digest can show the difference. */
   readonly isSilent?: () => boolean;
   /** Whether members that are equal need no resync. Otherwise their files may still bring the difference back. */
@@ -35,7 +35,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
   let { keeps = false } = plan;
   const toldBefore = plan.source?.told.length;
   for (let round = 0; ; round++) {
-    const areEqual = await awaitNotice(task, round === 0 ? plan.notice : undefined, limit);
+    const areEqual = await awaitNotice(task, () => (round === 0 ? plan.notice?.() : undefined), limit);
     // Without a digest, no comparison can clear a member that a majority has outvoted.
     const isOutvoted = isBlind && world.members.some(({ up }) => up?.node.isCorrupt);
     if (areEqual && !isOutvoted && (round > 0 || plan.mayBeOver)) break;
@@ -63,7 +63,7 @@ export async function mend(task: Task, plan: Plan): Promise<void> {
 }
 
 /** Settles a skip. If some members have finished the command that others skip, the operator keeps or drops it. */
-export async function settleSkip(task: Task, index: number): Promise<void> {
+export async function settleSkip(task: Task, index: number, survivor?: LedgerHost): Promise<void> {
   const { random, world } = task;
   const { oracle } = world;
   const isPast = ({ up }: LedgerHost) => up !== undefined && up.operations.appliedIndex >= index;
@@ -82,9 +82,10 @@ export async function settleSkip(task: Task, index: number): Promise<void> {
   if (finisher === undefined) oracle.meet(FORGOTTEN);
   const keeps = finisher !== undefined && random.oneIn(2);
   const source = keeps ? finisher : world.members.find((host) => host.hasJoined && !finishers().includes(host));
-  // Only the finisher's record of its outcomes shows that a skip is the cause.
+  // Only the survivor's record of its outcomes shows that a skip is the cause. A copy of its state has none.
   const isKnown = finisher !== undefined && !mayLoseWrites(world.settings);
-  await mend(task, { source, keeps, ...(isKnown && { notice: "skip-differs" }) });
+  const notice = () => (isKnown && (survivor?.state ?? "member") === "member" ? "skip-differs" : undefined);
+  await mend(task, { source, keeps, notice });
   world.probe(keeps ? "disputed commands kept" : "disputed commands dropped");
 }
 
@@ -184,9 +185,13 @@ async function resync(task: Task, preferred?: LedgerHost, unfit?: LedgerHost): P
  * @param limit the reason for which no notice may come
  * @returns whether the members are equal
  */
-async function awaitNotice(task: Task, kind: string | undefined, limit: () => Limit | undefined): Promise<boolean> {
+async function awaitNotice(
+  task: Task,
+  kindOf: () => string | undefined,
+  limit: () => Limit | undefined,
+): Promise<boolean> {
   const { oracle } = task.world;
-  const what = `a notice ${kind ?? "that the members differ"}`;
+  const what = `a notice ${kindOf() ?? "that the members differ"}`;
   let areEqual: boolean | undefined;
   const compare = () => {
     areEqual = oracle.areEqual(task.world.members);
@@ -195,6 +200,7 @@ async function awaitNotice(task: Task, kind: string | undefined, limit: () => Li
   await task.until(what, async () => {
     await tend(task);
     await task.until(what, compare, REQUEST_MS);
+    const kind = kindOf();
     if (areEqual || (kind === undefined ? oracle.isNamed : oracle.told.has(kind))) return true;
     if (hasStuckOrder(task.world)) return true;
     const met = areEqual === false ? limit() : undefined;

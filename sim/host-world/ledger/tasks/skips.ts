@@ -56,7 +56,7 @@ export class FatalCommands {
     if (fatal.survivor !== undefined) world.oracle.allow("exposed");
     await skipOnSome(task, fatal.index, fatal.survivor, this.skippedOn);
     this.skippedOn.clear();
-    if (fatal.survivor !== undefined) return settleSkip(task, fatal.index);
+    if (fatal.survivor !== undefined) return settleSkip(task, fatal.index, fatal.survivor);
     if (key === undefined) return;
     await task.until(`member ${caller.id} to be ready`, () => caller.up?.isReady || caller.state !== "member");
     const retry = await callers.appendPlainly(caller, item, key);
