@@ -1,7 +1,7 @@
 /** A plain cluster of the previous release is upgraded, and then turns TLS on node by node, under traffic. */
 
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
@@ -178,7 +178,7 @@ test.each(RELEASES)("replicas of $name move to TLS, and keep every command", asy
   const [items = [], ...others] = await Promise.all([...running.values()].map(({ queries }) => queries.items()));
   expect(others).toEqual([items, items]);
   traffic.expectAmong("replicas", items);
-  const joiner = (secret?: string) => ({ id: 4, join: members[1], data: temporaryDirectory(), secret });
+  const joiner = (secret?: string) => ({ id: 4, join: members[1], data: mkdtempSync(join(directory, "4-")), secret });
   await expect(startList(present, joiner())).rejects.toThrow("cannot join");
   await expect(startList(present, joiner(`another ${SECRET}`))).rejects.toThrow("the same secret");
   running.set(4, await startList(present, joiner(SECRET)));
