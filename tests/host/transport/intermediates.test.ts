@@ -27,8 +27,10 @@ async function admits(node: Credentials, holder: Credentials): Promise<boolean> 
 
 /** Moves the clock of JavaScript, and not that of OpenSSL, which does not check these dates anyway. */
 function setDate(date: number): void {
+  // The fake `performance.now()` begins at 0, and must pass the real one.
+  const elapsed = performance.now();
   vi.useFakeTimers({ toFake: ["Date", "performance"], now: date });
-  vi.advanceTimersByTime(DAY_MS / 24);
+  vi.advanceTimersByTime(elapsed + DAY_MS / 24);
 }
 
 it("refuses the certificates of one that has expired beside its successor", async () => {
