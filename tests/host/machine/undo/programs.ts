@@ -253,7 +253,8 @@ export class Program {
       (it) => describeGraph(structuredClone({ it, other: this.#pick(this.#held) })),
       (it) => JSON.stringify(it),
       (it) => `${Object.prototype.toString.call(it)} ${it.constructor?.name}`,
-      (it) => /View/.test(inspect(it, { depth: 1 })),
+      // A frozen object without a prototype shows its fields, but under the name of the shell's class.
+      (it) => /View(?!: null prototype)/.test(inspect(it, { depth: 1 })),
       (it) => isComparable(it) && isDeepStrictEqual(it, copyGraph(it)),
       () => this.#pick(this.#iterators)?.next().value,
       () => this.#pick(this.#iterators)?.next().value,
