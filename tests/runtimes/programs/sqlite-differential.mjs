@@ -19,7 +19,16 @@ const STEPS_PER_WAY = 12;
 const early = new WeakMap();
 const EARLY_QUERY = "SELECT unixepoch('subsec') * 1000";
 const template = (sql) => Object.assign(sql.split("?"), { raw: sql.split("?") });
-const ITERATE = { iterate: (rows) => [...rows] };
+const ITERATE = {
+  iterate(rows) {
+    try {
+      return [...rows];
+    } finally {
+      // Otherwise, a plain tag store repeats an error at the statement's next use.
+      rows.return?.();
+    }
+  },
+};
 class Row {}
 
 /** The ways to run a statement that each of `methods` has, on the result of `make`. */
