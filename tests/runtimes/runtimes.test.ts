@@ -32,8 +32,16 @@ const SUITES_TIMEOUT = 2_400_000;
 
 /** By runtime, a pattern for the titles of the tests that cannot run there. */
 const LEFT_OUT: Readonly<Record<string, string>> = {
-  // It lacks the cipher of encrypted datagrams, which the first three need, and ignores --max-old-space-size.
-  Bun: "(udp with a key|stays a learner, and serves calls|machine serve keeps its id|a send that fills the heap)",
+  Bun: `(${[
+    // It lacks the cipher of encrypted datagrams.
+    "udp with a key",
+    "stays a learner, and serves calls",
+    "cannot join says what to check",
+    "machine serve (keeps its id|takes no deployment)",
+    "machine deploy of a source",
+    // It ignores --max-old-space-size.
+    "a send that fills the heap",
+  ].join("|")})`,
   // It refuses the flag of Node's permission model, with which the test forbids threads.
   Deno: "where no thread can be started",
 };
