@@ -28,7 +28,7 @@ async function admits(node: Credentials, holder: Credentials): Promise<boolean> 
 /** Moves the clock of JavaScript, and not that of OpenSSL, which does not check these dates anyway. */
 function setDate(date: number): void {
   // The fake `performance.now()` begins at 0, and must pass the real one.
-  const elapsed = performance.now();
+  const elapsed = Math.ceil(performance.now());
   vi.useFakeTimers({ toFake: ["Date", "performance"], now: date });
   vi.advanceTimersByTime(elapsed + DAY_MS / 24);
 }
