@@ -429,6 +429,7 @@ export class LedgerHost extends ReplicaHost {
       const digest = digestOf(code);
       if (message.includes(`so far the cluster runs bundle ${digest},`)) return true;
       if (digest !== undefined) return !this.kept.has(digest) && message.includes(`${digest}, which this member lacks`);
+      if (message.includes("once without the option bundle")) return true;
       return code.version > this.running.version && message.includes(`the cluster runs version ${code.version} `);
     };
     const releases = this.world.members.flatMap(({ kept, running }) => [running, ...kept.values()]);
