@@ -116,6 +116,8 @@ export class PreviousGuard {
    * Otherwise none.
    */
   deployedMembers(): NodeId[] {
+    // Corrupt members claim no deployed program, so trust in the rest would only make the tie-break look certain.
+    if (this.context.node.tieBreak !== undefined) return [];
     const { bundle, version } = this.context.interpreter.versions;
     const statuses = this.options.monitor.statuses();
     if (

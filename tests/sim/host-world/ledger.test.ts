@@ -148,6 +148,8 @@ describe("a world of replicas", () => {
     ["a member waits for the state of its only peer, whose replay fails after an upgrade", 984400397],
     ["a new member gives one of the differing states a majority during an upgrade", 984400862],
     ["the only member that has finished a skipped command is removed, after others have copied it", 984401074],
+    ["a new member gets the first bundle before it has recorded its join", 256],
+    ["a roll-out begins during a tie-break", 337],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });

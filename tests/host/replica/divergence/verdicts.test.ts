@@ -19,7 +19,7 @@ import { type Ledger, ledgers } from "../machines.js";
 import { Deployment } from "../upgrades/deployment.js";
 
 /** A machine in memory whose command `tell` stores and returns a setting of its host. `note` only stores it. */
-function notes(setting: string): Machine {
+function notes(setting: string, more: object = {}): Machine {
   const note = (lines: string[]) => void lines.push(setting);
   const commands = {
     add: (lines: string[]) => lines.push("added"),
@@ -28,7 +28,8 @@ function notes(setting: string): Machine {
     tell: (lines: string[]) => note(lines) ?? setting,
   };
   const queries = { lines: (lines: string[]) => lines.join() };
-  return defineMachine({ name: "notes", atomic: false, initial: (): string[] => [], commands, queries }) as Machine;
+  const initial = (): string[] => [];
+  return defineMachine({ name: "notes", atomic: false, initial, commands, queries, ...more }) as Machine;
 }
 
 /** The same in SQLite, with no option. */
@@ -250,6 +251,21 @@ describe("a verdict without a majority", () => {
     expect(cluster.member(3).node.status.applied).toBeLessThan(cluster.member(1).node.status.snapshotIndex);
     await cluster.resync(1);
     expect(await cluster.answers()).toBe("a a a");
+  });
+
+  it("is not confirmed by a roll-out, in which its winner alone counts as the deployed program", async () => {
+    const cluster = await new Cluster(notes, "abc").run();
+    await cluster.diverge("note");
+    await cluster.compare();
+    const upgraded = (setting: string) =>
+      notes(setting, { version: 2, previous: notes(setting), migrate: (old: unknown) => old });
+    await cluster.run([2], {}, upgraded);
+    await cluster.command(1, "add");
+    await cluster.sleep(2000);
+    await cluster.compare();
+    await cluster.sleep(2000);
+    expect(cluster.member(1).node.tieBreak).toBeDefined();
+    expect(cluster.told).not.toContain("is not version 1 as it was deployed");
   });
 });
 
