@@ -113,10 +113,10 @@ export class PreviousGuard {
 
   /**
    * During a roll-out, the members that still run the active version as their own program, or else those that have run it the longest.
-   * Otherwise none.
+   * Otherwise none, and none during a tie-break.
    */
   deployedMembers(): NodeId[] {
-    // Corrupt members claim no deployed program, so trust in the rest would only make the tie-break look certain.
+    // A tie-break's losers report a `deployedUpTo` of 0. The winners would be trusted only because they have won.
     if (this.context.node.tieBreak !== undefined) return [];
     const { bundle, version } = this.context.interpreter.versions;
     const statuses = this.options.monitor.statuses();
