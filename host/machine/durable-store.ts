@@ -18,6 +18,7 @@ import {
   type Undo,
 } from "./machine.js";
 import type { Pin } from "./pin.js";
+import type { Rules } from "./rules.js";
 import { type SqliteDatabase, selectNumber } from "./sqlite/driver.js";
 import { type Columns, columnsOf } from "./sqlite/schema/columns.js";
 import { isStoreFailure } from "./store-errors.js";
@@ -49,7 +50,7 @@ export interface Isolation<Store> {
   batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
   undoCommand(store: Store): void;
   pin(store: Store, pin: Pin): void;
-  followRules(store: Store, isExact: boolean, owner: StoreOwner<Store>): Promise<void> | undefined;
+  followRules(store: Store, rules: Rules, owner: StoreOwner<Store>): Promise<void> | undefined;
   read(store: Store, query: () => unknown): Promise<unknown>;
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
@@ -222,7 +223,7 @@ function isolationOf<Store>(
     batch: (apply) => hooks.batch(current(), apply),
     undoCommand: () => hooks.undoCommand(current()),
     pin: (pin) => hooks.pin(current(), pin),
-    followRules: (isExact) => hooks.followRules(current(), isExact, owner),
+    followRules: (rules) => hooks.followRules(current(), rules, owner),
     read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
     markMalformed: () => hooks.markMalformed(current()),

@@ -154,14 +154,9 @@ function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["stri
   if (definition.digest !== undefined) return { method: "", read: definition.digest.bind(definition) };
   if (!(ISOLATION in definition)) return undefined;
   const except = sortedNames([...MIGRATORS_TABLES, ...(strict?.except ?? [])]);
-  // Release 2.0.0 leaves the migrators' tables out of a strict machine's method, and only equal methods compare.
+  // Only equal methods compare, so this text is a format. For a strict machine, it omits the migrators' tables.
   const method = `tables except ${JSON.stringify(strict?.except ?? except)}`;
-  const builtIn = (joinsZeros: boolean): Digest => ({
-    method,
-    isImplicit: strict === undefined,
-    read: (db) => digestTables(db as Queryable, except, joinsZeros),
-  });
-  return { ...builtIn(true), beforeExact: builtIn(false) };
+  return { method, isImplicit: strict === undefined, read: (db) => digestTables(db as Queryable, except) };
 }
 
 function sortedNames(tables: readonly string[]): string[] {

@@ -6,6 +6,7 @@
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import type { Pin } from "./pin.js";
+import type { Rules } from "./rules.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
 import type { Columns } from "./sqlite/schema/columns.js";
 import type { Migrations } from "./sqlite/schema/migration-list.js";
@@ -194,8 +195,6 @@ export interface Digest {
   readonly method: string;
   /** Whether the machine has asked for it neither with `digest` nor with `strict`. */
   readonly isImplicit?: boolean;
-  /** The digest below `ClusterVersion.EXACT`, where members of 2.0.0 compute another one under the same method. */
-  readonly beforeExact?: Digest;
   /** Reads the store's contents in a form that is equal on all members. See `DurableDefinition.digest`. */
   read(store: unknown, resume: () => void): unknown;
 }
@@ -294,11 +293,8 @@ export interface CommandIsolation {
   undoCommand(): void;
   /** Gives SQL the clock and the randomness of the running handler, until its transaction ends. */
   pin(pin: Pin): void;
-  /**
-   * Reopens the store if its connection cannot follow the rules of the next entries. Call it between two entries.
-   * @param isExact see `Pin.isExact`
-   */
-  followRules(isExact: boolean): Promise<void> | undefined;
+  /** Reopens the store if its connection cannot follow the rules of the next entries. Call it between two entries. */
+  followRules(rules: Rules): Promise<void> | undefined;
   /** Runs a query, which cannot write. */
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */

@@ -7,6 +7,7 @@
  */
 
 import { createSha256 } from "../base/system.js";
+import type { Rules } from "./rules.js";
 
 /** The entry that a pin belongs to. */
 export interface Origin {
@@ -33,15 +34,12 @@ export class Pin {
   isInUse = false;
   #streams: Partial<Record<RandomSource, Stream>> | undefined;
 
-  /**
-   * @param part tells the handlers of one entry apart, such as the migrations of two versions
-   * @param isExact whether the log has reached `ClusterVersion.EXACT`, so that whatever cannot be pinned must throw
-   */
+  /** @param part tells the handlers of one entry apart, such as the migrations of two versions */
   constructor(
     private readonly randomKey: string,
     private readonly origin: Origin,
+    readonly rules: Rules,
     private part = "command",
-    readonly isExact = false,
   ) {}
 
   /** The entry's time, in whole ms since 1970. */

@@ -3,6 +3,7 @@
 import { copyData } from "../../host/machine/codec.js";
 import type { CommandContext } from "../../host/machine/machine.js";
 import { Pin, type RandomSource } from "../../host/machine/pin.js";
+import { NEWEST_CLUSTER_VERSION, rulesOf } from "../../host/replica/state/cluster-version.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 
@@ -75,7 +76,7 @@ export class SimulatedPin extends Pin {
     { index, now, seed }: { readonly index: number; readonly now: number; readonly seed: number },
     private readonly onDraw?: () => void,
   ) {
-    super("simulate", { index, seedLow: seed, seedHigh: 0, time: now }, "command", true);
+    super("simulate", { index, seedLow: seed, seedHigh: 0, time: now }, rulesOf(NEWEST_CLUSTER_VERSION));
   }
 
   override bytes(source: RandomSource, length: number): Uint8Array {

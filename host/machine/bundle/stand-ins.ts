@@ -20,7 +20,8 @@ const DRAWS: Rules = {
 };
 export const PINNED_NAMES = Object.keys(DRAWS);
 
-const formatNow: Rule = (pin, args, real) => real(pin.isExact && args[0] === undefined ? [pin.now] : args);
+const formatNow: Rule = (pin, args, real) =>
+  real(pin.rules.pinsDateFormats && args[0] === undefined ? [pin.now] : args);
 
 /** The pin of a machine in memory. Its handlers cannot await, and before Node 24 a storage slows down all promises. */
 let synchronous: Pin | undefined;
@@ -34,14 +35,14 @@ function currentPin(): Pin | undefined {
 
 /** Refuses a handler that consults a pool of random values; see pools.ts. */
 export function checkPool(): void {
-  if (currentPin()?.isExact === true) throw unpinnedError("a pool of random bytes, as of nanoid or ulid,");
+  if (currentPin()?.rules.refusesUnpinned) throw unpinnedError("a pool of random bytes, as of nanoid or ulid,");
 }
 
 function refusing(sources: Sources): Rules {
   const rules = Object.entries(sources).map(([name, draws]): [string, Rule] => [
     name,
     (pin, args, real) => {
-      if (pin.isExact && draws(args)) throw unpinnedError(`${name}()`);
+      if (pin.rules.refusesUnpinned && draws(args)) throw unpinnedError(`${name}()`);
       return real(args);
     },
   ]);

@@ -120,7 +120,7 @@ export class Connection<Database extends SqliteDatabase> {
     });
     if (hasOwnQuery(db))
       this.#wrapSql("query", (text, call) => {
-        const sql = this.#admitIfExact(text);
+        const sql = this.#admitUnlessEarlier(text);
         return this.#compile(text, sql, () => call(sql.text) as Statement);
       });
     // These are of `node:sqlite`.
@@ -281,9 +281,9 @@ export class Connection<Database extends SqliteDatabase> {
     return this.scope !== undefined && !(this.scope instanceof QueryScope);
   }
 
-  /** Whether an entry is running under the rules before `Pin.isExact`. */
+  /** Whether an entry is running without `Rules.hasFaithfulSql`. */
   get #isEarlierEntry(): boolean {
-    return this.#isWriting && this.pinned?.overrides.pin?.isExact !== true;
+    return this.#isWriting && this.pinned?.overrides.pin?.rules.hasFaithfulSql !== true;
   }
 
   /** Whether the application is using a connection that it has kept, outside of any handler. */
@@ -339,7 +339,7 @@ export class Connection<Database extends SqliteDatabase> {
   }
 
   /** Like {@link #admit}, for the methods whose SQL reaches the driver unchanged in earlier entries. */
-  #admitIfExact(text: string): Sql {
+  #admitUnlessEarlier(text: string): Sql {
     return this.#isEarlierEntry ? this.#describe(text) : this.#admit(text);
   }
 
@@ -462,7 +462,7 @@ export class Connection<Database extends SqliteDatabase> {
         const call = () => tag(texts, ...values);
         if (!Array.isArray(texts)) return call();
         const text = texts.join("?");
-        const sql = this.#admitIfExact(this.#adapt(text));
+        const sql = this.#admitUnlessEarlier(this.#adapt(text));
         // The store can only run the text that it is given.
         if (sql.text !== text) return (this.db.prepare(text) as Statement)[method]?.(...values);
         return method === "iterate" ? this.#iterate(sql, call, values) : this.#guard(sql, call, values);

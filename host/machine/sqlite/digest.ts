@@ -38,17 +38,14 @@ interface Table {
   readonly wr: number;
 }
 
-/**
- * Yields the digest of all tables, other than those in `except`, whose names are in lower case.
- * @param joinsZeros whether all zeros hash alike. SQLite 3.55 stores -0.0 where earlier releases store 0 or 0.0
- */
-export function* digestTables(db: Queryable, except: readonly string[], joinsZeros: boolean): Generator<unknown> {
+/** Yields the digest of all tables, other than those in `except`, whose names are in lower case. */
+export function* digestTables(db: Queryable, except: readonly string[]): Generator<unknown> {
   yield PAUSE;
   for (const table of selectRows<Table>(db, ["name", "type", "wr"], `(${TABLES})`)) {
     if (except.includes(table.name.toLowerCase())) continue;
     yield table.name;
     try {
-      yield* digestRows(db.prepare(selectAll(db, table, joinsZeros)));
+      yield* digestRows(db.prepare(selectAll(db, table)));
     } catch (error) {
       // Some full-text indexes without content cannot be scanned.
       if (table.type !== "virtual" || isStoreFailure(error)) throw error;
@@ -80,15 +77,17 @@ function* digestRows(statement: Statement<object>): Generator<unknown> {
   yield sum;
 }
 
-function selectAll(db: Queryable, { name, wr }: Table, joinsZeros: boolean): string {
+function selectAll(db: Queryable, { name, wr }: Table): string {
   const columns = selectRows<{ name: string }>(db, ["name"], `pragma_table_info(${quoteText(name)}, 'main')`);
   const values = [...(wr === 1 ? [] : ["_rowid_"]), ...columns.map((column) => quoteName(column.name))];
-  return `SELECT ${values.map((value, at) => `${lossless(value, joinsZeros)} AS c${at}`)} FROM main.${quoteName(name)}`;
+  return `SELECT ${values.map((value, at) => `${lossless(value)} AS c${at}`)} FROM main.${quoteName(name)}`;
 }
 
-/** SQL that reads a column exactly: drivers round or refuse integers above 53 bits, and some end a text at a NUL. */
-function lossless(column: string, joinsZeros: boolean): string {
-  const real = joinsZeros ? `iif(${column} = 0, 'i0', ${column})` : column;
-  return `CASE typeof(${column}) WHEN 'integer' THEN 'i' || ${column} WHEN 'real' THEN ${real}
+/**
+ * SQL that reads a column exactly: drivers round or refuse integers above 53 bits, and some end a text at a NUL. All
+ * zeros read alike, because SQLite 3.55 stores -0.0 where earlier releases store 0 or 0.0.
+ */
+function lossless(column: string): string {
+  return `CASE typeof(${column}) WHEN 'integer' THEN 'i' || ${column} WHEN 'real' THEN iif(${column} = 0, 'i0', ${column})
     WHEN 'text' THEN iif(instr(${column}, char(0)), 'x' || hex(${column}), 't' || ${column}) ELSE ${column} END`;
 }

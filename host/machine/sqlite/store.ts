@@ -147,8 +147,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       batch: (db, apply) => fileOf(db).transactions.batch(apply),
       undoCommand: (db) => fileOf(db).transactions.undoCommand(),
       pin: (db, pin) => fileOf(db).writer.pinned?.begin(pin),
-      followRules: (db, isExact, owner) =>
-        isExact && fileOf(db).writer.pinned?.overrides.roundsJulianDays ? reopen(db, owner) : undefined,
+      followRules: (db, { hasFaithfulSql }, owner) =>
+        hasFaithfulSql && fileOf(db).writer.pinned?.overrides.roundsJulianDays ? reopen(db, owner) : undefined,
       read: (db, query) => fileOf(db).writer.read(query),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,

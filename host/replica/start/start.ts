@@ -43,6 +43,7 @@ import {
 } from "../parts.js";
 import { openReplica } from "../replica.js";
 import type { OpenBundles } from "../state/bundles.js";
+import { NEWEST_CLUSTER_VERSION, rulesOf } from "../state/cluster-version.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
@@ -289,7 +290,8 @@ function readSkipValues(): string[] {
 /** Tries a bundle's `initial` first. The log names the founding bundle, so a correction would come too late. */
 async function tryInitial(machine: Machine, directory: () => Promise<string | undefined>): Promise<void> {
   const { isEarlierBundle = false, withPin = (_, call) => call() } = machine;
-  const pin = new Pin("", { index: 0, seedLow: 0, seedHigh: 0, time: Date.now() }, "initial", !isEarlierBundle);
+  const rules = rulesOf(NEWEST_CLUSTER_VERSION, isEarlierBundle);
+  const pin = new Pin("", { index: 0, seedLow: 0, seedHigh: 0, time: Date.now() }, rules, "initial");
   try {
     await withPin(pin, () => {
       if (machine.isDurable !== true) return machine.initial?.(undefined);

@@ -4,6 +4,8 @@
  * before it, so a replay gives the same state in every release.
  */
 
+import type { Rules } from "../../machine/rules.js";
+
 export const ClusterVersion = {
   /** The version of a log that has not raised it. */
   FIRST: 1,
@@ -18,15 +20,36 @@ export const ClusterVersion = {
    * SQLite are atomic by default.
    */
   PINNED: 6,
-  /**
-   * Commands in memory are atomic by default, and their outcomes cover what they wrote. A command fails if it cannot
-   * have the same effect on all members, or if its result cannot be returned. A bundle that an earlier release
-   * has built runs without these rules.
-   */
+  /** A command has the same effect on all members, or else none. See {@link rulesOf}. */
   EXACT: 7,
+  /** Snapshots may hold irregular values (machine/state-codec.ts), and scripts on Bun count as one. */
+  IRREGULAR_VALUES: 8,
 } as const;
 
-export const NEWEST_CLUSTER_VERSION = ClusterVersion.EXACT;
+export const NEWEST_CLUSTER_VERSION = ClusterVersion.IRREGULAR_VALUES;
+
+const RULES = Array.from({ length: NEWEST_CLUSTER_VERSION + 1 }, (_, version): Rules => {
+  const isExact = version >= ClusterVersion.EXACT;
+  return {
+    undoesInMemory: isExact,
+    undoesBadResults: isExact,
+    refusesSends: isExact,
+    refusesUnpinned: isExact,
+    pinsDateFormats: isExact,
+    hasKeyedRandom: isExact,
+    hasFaithfulSql: isExact,
+    joinsScripts: version >= ClusterVersion.IRREGULAR_VALUES,
+  };
+});
+
+/**
+ * The rules of the entries at a cluster version.
+ * @param isEarlierBundle whether they run a bundle from before {@link ClusterVersion.EXACT}. It could not opt out of
+ * the later rules, so those begin with the activation of a newer bundle, and end if that is rolled back
+ */
+export function rulesOf(version: number, isEarlierBundle = false): Rules {
+  return RULES[isEarlierBundle ? Math.min(version, ClusterVersion.PINNED) : version] as Rules;
+}
 
 /** The format of a snapshot at {@link ClusterVersion.BUNDLES} with rules of METALRAFT_SKIP. No cluster version is 5. */
 export const SNAPSHOT_WITH_RULES = 5;

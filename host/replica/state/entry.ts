@@ -194,7 +194,7 @@ function nameOf(entry: Uint8Array, end: number): string {
 export function contextOf({ caller, seedHigh, seedLow }: Entry, index: number, now: number, pin?: Pin): CommandContext {
   let counter = 0;
   const random = () => {
-    if (pin?.isExact === true) return pin.fraction("context.random");
+    if (pin?.rules.hasKeyedRandom) return pin.fraction("context.random");
     const high = randomWord(seedLow, seedHigh, ++counter) >>> 5;
     const low = randomWord(seedLow, seedHigh, ++counter) >>> 6;
     return (high * 2 ** 26 + low) / 2 ** 53;

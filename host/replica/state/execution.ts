@@ -2,6 +2,7 @@
 
 import { type Durability, isPromise, type MaybePromise, type TransactionKind } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
+import type { Rules } from "../../machine/rules.js";
 import { isSqliteError, markIfFromInput } from "../../machine/store-errors.js";
 import { CommandSkippedError } from "../errors.js";
 import type { Entry } from "./entry.js";
@@ -28,25 +29,25 @@ export interface Execution {
 }
 
 /** The part of {@link Versions} that says how a command runs. */
-type Rules = Pick<Versions, "isAtomic" | "isExact" | "isMigratedEarly" | "machine">;
+type Code = Pick<Versions, "isAtomic" | "isMigratedEarly" | "machine" | "rules">;
 
 /** Runs a command of a machine in memory. */
-export function executeInMemory(name: string, run: Command, state: unknown, rules: Rules): Execution {
-  const { undoLog } = rules.machine;
-  if (undoLog !== undefined && rules.isAtomic) {
+export function executeInMemory(name: string, run: Command, state: unknown, code: Code): Execution {
+  const { undoLog } = code.machine;
+  if (undoLog !== undefined && code.isAtomic) {
     const change = undoLog.change(state, run, (result) => returned(name, expectFinished(name, result), true));
     if ("error" in change) {
       const execution = threw(change.error, undefined);
       return change.isUndone ? undone(execution) : execution;
     }
     // A state that was migrated early has another shape, so its writes cannot be compared with the active version's.
-    const writes = rules.isMigratedEarly ? undefined : change.checksum;
+    const writes = code.isMigratedEarly ? undefined : change.checksum;
     return withChecksum(change.value, withWrites(change.value.checksum, writes));
   }
   try {
     const result = undoLog === undefined ? run(state) : undoLog.bypass(() => run(state));
     const execution = returned(name, expectFinished(name, result));
-    if (undoLog === undefined || !rules.isExact) return execution;
+    if (undoLog === undefined || !code.rules.undoesInMemory) return execution;
     return withChecksum(execution, withWrites(execution.checksum, undefined));
   } catch (error) {
     return threw(error, undefined);
@@ -89,8 +90,7 @@ export interface IsolatedCommand {
   readonly kind: TransactionKind;
   /** Whether the command's changes are undone if it throws. */
   readonly isAtomic: boolean;
-  /** Whether that also holds if its result cannot be returned. */
-  readonly isExact: boolean;
+  readonly rules: Rules;
 }
 
 /**
@@ -98,7 +98,7 @@ export interface IsolatedCommand {
  * @throws {ChangedOutcomeError} before the store keeps the changes
  */
 export async function executeIsolated(
-  { entry, index, isAtomic, isExact, kind }: IsolatedCommand,
+  { entry, index, isAtomic, kind, rules }: IsolatedCommand,
   run: () => unknown,
   durability: Durability,
   journal: OutcomeJournal,
@@ -120,7 +120,7 @@ export async function executeIsolated(
   const apply = () => {
     isUndone = false;
     const executing =
-      isAtomic && isExact
+      isAtomic && rules.undoesBadResults
         ? execute(entry, run, durability, undo)
         : execute(entry, isAtomic ? () => catching(run, undo) : run, durability);
     return isPromise(executing) ? executing.then(keep) : keep(executing);

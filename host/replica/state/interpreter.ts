@@ -319,7 +319,7 @@ export class Interpreter {
   async #applyIsolated(bytes: Uint8Array, index: number, durability: Durability): Promise<void> {
     await this.#interpret(bytes, index);
     if (this.#isolatedIndex !== index && !this.hasFirstState) await durability.transaction(index, () => undefined);
-    const reopening = durability.isolation?.followRules(this.versions.isExact);
+    const reopening = durability.isolation?.followRules(this.versions.rules);
     if (reopening !== undefined) await reopening;
   }
 
@@ -752,8 +752,8 @@ export class Interpreter {
   ): MaybePromise<void> {
     if (durability.isolation !== undefined) {
       this.#isolatedIndex = index;
-      const { isAtomic, isExact } = this.versions;
-      const command = { entry, index, kind: this.#transactionKind("command"), isAtomic, isExact };
+      const { isAtomic, rules } = this.versions;
+      const command = { entry, index, kind: this.#transactionKind("command"), isAtomic, rules };
       return executeIsolated(command, run, durability, this.journal, beforeCommit).then((execution) =>
         this.#complete(entry, index, keep, execution),
       );

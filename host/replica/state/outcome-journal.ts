@@ -67,7 +67,7 @@ export function checksumOf(outcome: Outcome): number {
 }
 
 /**
- * The checksum of a command in memory that has returned, from `ClusterVersion.EXACT` on:
+ * The checksum of a command in memory that has returned, under `Rules.undoesInMemory`:
  *
  *   16 bits of the result's checksum | 16 bits of both checksums; 0 exactly if the writes are not known
  *

@@ -217,7 +217,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Reads the state for a comparison. If it throws, the member takes no part in this comparison. */
   async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, onDigestError, store } = this.#options;
-    const { digest, version } = interpreter.versions;
+    const { machine, version } = interpreter.versions;
     const isDurable = store.durability !== undefined;
     if (!interpreter.versions.isComparable) throw new Abandoned("this version has no digest");
     // Empty stores would outvote an imported database.
@@ -227,7 +227,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
     const restoration = this.#restoration;
     try {
-      yield* store.comparedState?.(resume, digest) ?? [];
+      yield* store.comparedState?.(resume, machine.digest) ?? [];
     } catch (error) {
       // After `resume`, a restoration may close the store that is being read.
       if (!this.#isClosed && restoration === this.#restoration) onDigestError(error);

@@ -6,19 +6,13 @@
 
 import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
-import {
-  type Digest,
-  isPromise,
-  type Machine,
-  type MaybePromise,
-  type StateStore,
-  type Undo,
-} from "../../machine/machine.js";
+import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
 import { type Origin, Pin } from "../../machine/pin.js";
+import type { Rules } from "../../machine/rules.js";
 import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
-import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION, rulesOf } from "./cluster-version.js";
 import { runCommand } from "./running-command.js";
 import type { Handler, StallMonitor } from "./stall-monitor.js";
 
@@ -205,24 +199,19 @@ export class Versions {
     return { version: this.#version, commands: [...this.#commands], ...code };
   }
 
-  /** Whether the code that runs is under the rules of {@link ClusterVersion.EXACT}. */
-  get isExact(): boolean {
-    return this.#isExactFor(this.#machines);
+  /** The rules of the code that runs. */
+  get rules(): Rules {
+    return this.#rulesFor(this.#machines);
   }
 
-  /**
-   * An earlier bundle keeps the earlier rules, because it could not opt out of the new ones. So they begin with the
-   * activation of the bundle that has made its choice, and end if that is rolled back.
-   */
-  #isExactFor(chain: readonly Machine[]): boolean {
-    const keepsEarlierRules = this.#bundle !== undefined && chain[0]?.isEarlierBundle === true;
-    return this.clusterVersion >= ClusterVersion.EXACT && !keepsEarlierRules;
+  #rulesFor(chain: readonly Machine[]): Rules {
+    return rulesOf(this.clusterVersion, this.#bundle !== undefined && chain[0]?.isEarlierBundle === true);
   }
 
   /** Whether a command that throws is undone. */
   get isAtomic(): boolean {
     const { isAtomic, isAtomicByDefault, undoLog } = this.#machine;
-    if (undoLog !== undefined) return isAtomic === true && this.isExact;
+    if (undoLog !== undefined) return isAtomic === true && this.rules.undoesInMemory;
     return isAtomic === true && (isAtomicByDefault !== true || this.clusterVersion >= ClusterVersion.PINNED);
   }
 
@@ -325,16 +314,6 @@ export class Versions {
     return this.#machine.isDurable !== true || this.#machine.digest !== undefined;
   }
 
-  /** How all members read their states for a comparison, at this point of the log. */
-  get digest(): Digest | undefined {
-    return this.digestOf(this.#machine);
-  }
-
-  /** Like {@link digest}, for a machine that need not be active. */
-  digestOf({ digest }: Pick<Machine, "digest">): Digest | undefined {
-    return this.clusterVersion < ClusterVersion.EXACT ? (digest?.beforeExact ?? digest) : digest;
-  }
-
   /** Names how states are compared (`ComparisonPolicy.method`). Code that stands in for another version has its own. */
   get comparisonMethod(): string {
     const { digest, version } = this.#machine;
@@ -384,7 +363,8 @@ export class Versions {
   /** Runs a handler under the stall monitor. Only a durable machine's handlers may be asynchronous. */
   run<Result>(handler: Handler, call: () => Result): Result {
     const { stalls } = this.#options;
-    const run = handler.kind === "command" ? () => runCommand(this.#machine, handler.name, this.isExact, call) : call;
+    const run =
+      handler.kind === "command" ? () => runCommand(this.#machine, handler.name, this.rules.refusesSends, call) : call;
     return stalls === undefined ? run() : stalls.run(handler, run, this.#store.durability !== undefined);
   }
 
@@ -409,7 +389,7 @@ export class Versions {
   /** A new pin for one run of a handler; undefined below {@link ClusterVersion.PINNED}. A store may repeat a run. */
   pinOf(origin: Origin | undefined, part?: string, chain = this.#machines): Pin | undefined {
     if (this.randomKey === undefined || origin === undefined) return undefined;
-    return new Pin(this.randomKey, origin, part, this.#isExactFor(chain));
+    return new Pin(this.randomKey, origin, this.#rulesFor(chain), part);
   }
 
   /** Runs a command, `initial` or a migration with the clock and the randomness of a pin. */

@@ -115,7 +115,7 @@ export class SchemaGuard {
     const inspect = async (migrated: unknown) => {
       state = migrated;
       if (this.expected.has(version)) real = columnsOf(migrated as SqliteDatabase);
-      if (isHashed) hash = await store.hashRehearsed?.(migrated, interpreter.versions.digestOf(machine));
+      if (isHashed) hash = await store.hashRehearsed?.(migrated, machine.digest);
     };
     // Another store may allow no `await` in its transaction.
     const undo = await interpreter.versions.rehearse(version, store.hashRehearsed && inspect);

@@ -18,7 +18,7 @@ const IN_WORLDS: readonly Row[] = [
   ["keeps-a-querys-writes", "The writes of a query and of a timer's function are undone.",
     LOG, "isUndone = undo(run);", "isUndone = run.hasWrites;"],
   ["before-the-switch", "Entries below the cluster version EXACT keep what a failed command has written.",
-    VERSIONS, "isAtomic === true && this.isExact", "isAtomic === true"],
+    VERSIONS, "isAtomic === true && this.rules.undoesInMemory", "isAtomic === true"],
 ];
 
 // biome-ignore format: a table
@@ -28,9 +28,9 @@ const IN_REPLICAS: readonly Row[] = [
   ["query-gets-the-state", "A query gets a view of the state.",
     VERSIONS, "this.isAtomic ? undoLog.read", "false ? undoLog.read"],
   ["result-keeps-rows", "A SQLite command whose result cannot be returned changes nothing.",
-    EXECUTION, "isAtomic && isExact", "false"],
+    EXECUTION, "isAtomic && rules.undoesBadResults", "false"],
   ["result-undone-before-the-switch", "Below the cluster version EXACT, such a command keeps its rows.",
-    EXECUTION, "isAtomic && isExact", "isAtomic"],
+    EXECUTION, "isAtomic && rules.undoesBadResults", "isAtomic"],
   ["replay-ignores-writes", "A replay that writes something else is refused.",
     EXECUTION, "rules.isMigratedEarly ? undefined : change.checksum", "undefined"],
   ["early-migration-differs", "The writes to a state that was migrated early are not compared.",

@@ -69,11 +69,12 @@ async function checkReplay() {
 async function checkDraws() {
   const library = import.meta.resolve("metalraft");
   const { Pin } = await import(new URL("machine/pin.js", library));
+  const { ClusterVersion, rulesOf } = await import(new URL("replica/state/cluster-version.js", library));
   const drawn = [];
-  for (const isExact of [false, true]) {
+  for (const rules of [ClusterVersion.PINNED, ClusterVersion.EXACT].map((version) => rulesOf(version))) {
     const { close, durability, state } = await machineOf(LIST).openStore({ id: 1, directory: async () => undefined });
     await durability.transaction(1, () => {
-      durability.isolation.pin(new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 0 }, "command", isExact));
+      durability.isolation.pin(new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 0 }, rules));
       const draw = `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000),
         r AS MATERIALIZED (SELECT random() AS v FROM n) SELECT count(DISTINCT v) || ' ' || max(v) AS v FROM r`;
       drawn.push(state.prepare(draw).get().v);

@@ -91,7 +91,7 @@ export class Overrides {
     this.#draws = 0;
   }
 
-  /** Whether `julianday` alone keeps SQLite's clock under the rules of `Pin.isExact`. */
+  /** Whether `julianday` alone keeps SQLite's clock under `Rules.hasFaithfulSql`. */
   get sparesJulianDay(): boolean {
     return this.#lacksReals && this.pinsDates;
   }
@@ -160,7 +160,7 @@ export class Overrides {
       );
   }
 
-  /** Overrides `julianday` even if the driver spoils its results, as the rules before `Pin.isExact` demand. */
+  /** Overrides `julianday` even if the driver spoils its results, as entries without `Rules.hasFaithfulSql` need. */
   overrideJulianDay(): void {
     if (this.pinsDates && !this.#hasJulianDay) this.#overrideDate("julianday");
   }
@@ -200,7 +200,7 @@ export class Overrides {
 
   /** With a pin, these values are a format, like the pin's own. */
   #drawInteger(): bigint {
-    const pooled = this.#pin?.isExact === false ? -1 : this.#draws++ - SINGLE_DRAWS;
+    const pooled = this.#pin?.rules.hasKeyedRandom === false ? -1 : this.#draws++ - SINGLE_DRAWS;
     if (pooled < 0) return new DataView(this.#bytes("random()", 8).buffer).getBigInt64(0);
     const at = (8 * pooled) % POOL_BYTES;
     if (at === 0) {

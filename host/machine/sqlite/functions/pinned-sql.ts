@@ -30,8 +30,8 @@ const byDatabase = new WeakMap<object, PinnedSql>();
 
 export class PinnedSql {
   #state: "native" | "provisional" | "settled" | "unpinnable" = "native";
-  /** `Pin.isExact` of the latest handler. */
-  #isExact = false;
+  /** `Rules.hasFaithfulSql` of the latest handler. */
+  #isFaithful = false;
   /** Undefined if all functions follow the pin. */
   #unpinned: UnpinnedCalls | undefined;
   /** Whether a rollback may have changed the schema since the last transaction began. */
@@ -64,10 +64,11 @@ export class PinnedSql {
     this.install();
     this.end();
     this.overrides.pin = pin;
-    if (!pin.isExact) this.overrides.overrideJulianDay();
-    if (pin.isExact !== this.#isExact) {
-      this.#isExact = pin.isExact;
-      this.overrides.overrideKeywords(pin.isExact);
+    const { hasFaithfulSql } = pin.rules;
+    if (!hasFaithfulSql) this.overrides.overrideJulianDay();
+    if (hasFaithfulSql !== this.#isFaithful) {
+      this.#isFaithful = hasFaithfulSql;
+      this.overrides.overrideKeywords(hasFaithfulSql);
       if (this.#state === "settled") this.#state = "provisional";
     }
     if (this.#state === "provisional") this.#renewTriggers();
@@ -111,7 +112,7 @@ export class PinnedSql {
 
   /** Runs a call that may compile a definition. SQLite refuses to store the keywords only while they are volatile. */
   compile<Result>(text: string, call: () => Result): Result {
-    if (!(this.#isExact && storesKeyword(text))) return call();
+    if (!(this.#isFaithful && storesKeyword(text))) return call();
     try {
       this.overrides.overrideKeywords(false);
     } catch {
@@ -133,7 +134,7 @@ export class PinnedSql {
       for (const text of isWatched ? partsOf() : []) this.check(text);
       return exec(script);
     }
-    if (!isWatched && !this.#affectsTriggers(script) && !(this.#isExact && storesKeyword(script))) {
+    if (!isWatched && !this.#affectsTriggers(script) && !(this.#isFaithful && storesKeyword(script))) {
       this.#noteDefinition();
       return exec(script);
     }
@@ -145,7 +146,7 @@ export class PinnedSql {
   }
 
   get #refusing(): UnpinnedCalls | undefined {
-    return this.overrides.pin?.isExact === true ? this.#unpinned : undefined;
+    return this.overrides.pin?.rules.refusesUnpinned ? this.#unpinned : undefined;
   }
 
   #noteDefinition(): void {
@@ -158,7 +159,7 @@ export class PinnedSql {
   }
 
   get #guardsTimes(): boolean {
-    return this.#isExact && this.overrides.sparesJulianDay;
+    return this.#isFaithful && this.overrides.sparesJulianDay;
   }
 
   #affectsTriggers(text: string): boolean {
@@ -184,7 +185,7 @@ export class PinnedSql {
   #renewTriggers(): void {
     if (!this.#needsTriggers) return;
     dropTriggers(this.raw);
-    createTriggers(this.raw, this.#isExact);
+    createTriggers(this.raw, this.#isFaithful);
     if (this.#guardsTimes) guardStoredTimes(this.raw);
   }
 }

@@ -47,12 +47,12 @@ interface Definition {
   readonly sql: string;
 }
 
-/** @param isExact see `Pin.isExact`. Before that, a table with a text in double quotes takes no rows */
-export function createTriggers(db: Executable, isExact: boolean): void {
+/** @param isFaithful see `Rules.hasFaithfulSql`. Without it, a table with a text in double quotes takes no rows */
+export function createTriggers(db: Executable, isFaithful: boolean): void {
   const definitions = selectRows<Definition>(db, ["type", "tbl_name", "sql"], DEFINITIONS);
   for (const [at, { sql: stored, tbl_name: table, type }] of definitions.entries()) {
     if (!MAY_CALL_DATE.test(stored)) continue;
-    const sql = isExact ? withSingleQuotes(db, table, stored) : stored;
+    const sql = isFaithful ? withSingleQuotes(db, table, stored) : stored;
     const { condition, terms } = type === "index" ? parseIndex(sql) : { condition: "1", terms: storedExpressions(sql) };
     if (!MAY_CALL_DATE.test(`${terms} ${condition}`)) continue;
     const probe = `SELECT ${terms} FROM main.${quoteName(table)} WHERE ${matchNewRow(db, table)} AND (${condition})`;

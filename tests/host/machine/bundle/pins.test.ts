@@ -6,9 +6,11 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type Machine, startReplica } from "../../../../host/index.js";
 import { Pin } from "../../../../host/machine/pin.js";
+import { ClusterVersion, rulesOf } from "../../../../host/replica/state/cluster-version.js";
 import { listSource, Project } from "./project.js";
 
-const newPin = () => new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 1000 });
+const newPin = () =>
+  new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 1000 }, rulesOf(ClusterVersion.PINNED));
 const [TIME, FRACTION, UUID] = [1000, newPin().fraction("Math.random"), newPin().uuid("randomUUID")];
 
 const PRELUDE = `import nodeCrypto, { randomUUID, webcrypto } from "node:crypto";

@@ -5,13 +5,20 @@ import { createRequire } from "node:module";
 import { expect, it, onTestFinished } from "vitest";
 import { type Machine, startReplica } from "../../../../host/index.js";
 import { Pin } from "../../../../host/machine/pin.js";
+import { ClusterVersion, rulesOf } from "../../../../host/replica/state/cluster-version.js";
 import { makeProject } from "../../../support/processes/example.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { sharedByTests } from "../../../support/processes/lifetime.js";
 import { listSource, Project } from "./project.js";
 
 const TIME = Date.UTC(2001, 1, 3);
-const newPin = (isExact: boolean) => new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: TIME }, "", isExact);
+const newPin = (isExact: boolean) =>
+  new Pin(
+    "secret",
+    { index: 7, seedLow: 1, seedHigh: 2, time: TIME },
+    rulesOf(isExact ? ClusterVersion.EXACT : ClusterVersion.PINNED),
+    "",
+  );
 
 const PRELUDE = `import nodeCrypto, { randomBytes, randomInt, subtle, webcrypto } from "node:crypto";
   import * as namespace from "crypto";

@@ -14,7 +14,7 @@ import {
 import { Pin } from "../../../../host/machine/pin.js";
 import type { BackupContents, ReplicaParts } from "../../../../host/replica/parts.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
-import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION, rulesOf } from "../../../../host/replica/state/cluster-version.js";
 import { takeBackup } from "../../../../sim/host-world/ledger/tasks/disasters.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
@@ -36,7 +36,7 @@ const earlier = ({ runtime }: VirtualCluster) => ({
 });
 
 it("a pin draws these values in every release", () => {
-  const pin = new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 1000.5 });
+  const pin = new Pin("secret", { index: 7, seedLow: 1, seedHigh: 2, time: 1000.5 }, rulesOf(ClusterVersion.PINNED));
   const hex = (length: number) => Buffer.from(pin.bytes("sql", length)).toString("hex");
   const drawn = [pin.now, pin.uuid("context.uuid"), hex(30), hex(4)];
   pin.beginScript(2);
@@ -108,7 +108,7 @@ describe("the cluster version", () => {
       counts.push(announced().length);
     }
     expect(counts).toEqual([0, 0, 3, 3]);
-    expect(announced()[0]).toContain(`cluster version ${ClusterVersion.EXACT} at index`);
+    expect(announced()[0]).toContain(`cluster version ${NEWEST_CLUSTER_VERSION} at index`);
   });
 
   it("leaves an earlier release's bundle its rules, also after a rollback and in a replay", async () => {
@@ -120,7 +120,7 @@ describe("the cluster version", () => {
       queries: { all: ({ seen }) => seen },
     });
     const withPin: Machine["withPin"] = (pin, call) => {
-      isExact = pin.isExact;
+      isExact = pin.rules.refusesUnpinned;
       return call();
     };
     const [old, next] = [true, false].map((isEarlierBundle, at) => ({
