@@ -11,7 +11,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { NodeFailedError } from "./errors.js";
-import type { Decision, Rule } from "./repair/verdict.js";
+import type { Decision, Failures, Rule } from "./repair/verdict.js";
 import type { Runtime } from "./runtime.js";
 
 /** The options of `RaftNode`: its identity, the initial members, and one implementation of each trait. */
@@ -120,6 +120,11 @@ export interface ComparisonPolicy {
    * @internal
    */
   parts?(): Readonly<Record<string, string>> | undefined;
+  /**
+   * The commands that have thrown on this node, and so are missing from its state.
+   * @internal
+   */
+  failures?(): Failures;
   /**
    * Decides `RaftNode.isCorrupt`, for a caller that knows more than the comparison. It then hands over the lead itself.
    * @internal

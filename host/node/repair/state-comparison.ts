@@ -29,6 +29,7 @@ import {
   isTieBreak,
   judge,
   NO_CORRUPTION,
+  type Round,
   sortedIds,
 } from "./verdict.js";
 
@@ -66,6 +67,8 @@ interface Digest {
   readonly decision?: Decision | undefined;
   /** Whether the member can tell the hashes of its state's parts. */
   readonly hasParts?: boolean;
+  /** See `Failures.knownAfter`. Undefined if the member counts no failures. */
+  readonly failuresAfter?: number | undefined;
 }
 
 type Parts = Readonly<Record<string, string>>;
@@ -84,6 +87,8 @@ type Request =
   | { readonly get: "result"; readonly isOverdue?: boolean }
   /** Asks for the parts of the digest at this index. It is sent only if the digests differ. */
   | { readonly get: "parts"; readonly index: number }
+  /** Asks how many commands between these indexes have thrown. It is sent only if the digests differ. */
+  | { readonly get: "failures"; readonly after: number; readonly index: number }
   | Announcement;
 
 export interface StateComparisonOptions extends StateHasherOptions {
@@ -277,12 +282,16 @@ export class StateComparison {
     };
     await Promise.all(holders.map(ask));
     const digests = new Map([...responses].map(([member, { text }]) => [member, text]));
-    const parts = new Set(digests.values()).size > 1 ? await this.#findParts(request.index, responses) : [];
+    const [parts = [], failures] =
+      new Set(digests.values()).size > 1
+        ? await Promise.all([this.#findParts(request.index, responses), this.#countFailures(request.index, responses)])
+        : [];
     this.#lastRound = context.now();
     onDigests?.(digests);
     const learners = members.filter((member) => !hasRole(member, MemberRole.VOTER)).map((member) => member.id);
     const rule = policy?.rule?.() ?? "majority";
-    const round = { index: request.index, digests, members: holders, learners, rule, trusted: policy?.trusted?.() };
+    const trusted = policy?.trusted?.();
+    const round = { index: request.index, digests, members: holders, learners, rule, trusted, failures };
     // The only state is the right one.
     const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, round);
     const result = parts.length > 0 ? { ...verdict, parts } : verdict;
@@ -317,6 +326,22 @@ export class StateComparison {
     return differingParts(states.filter((state) => state !== null && state !== undefined));
   }
 
+  /** Counts the failures among the commands that all members of a round remember. See `Round.failures`. */
+  async #countFailures(index: number, responses: ReadonlyMap<NodeId, Digest>): Promise<Round["failures"]> {
+    const { context, policy } = this.#options;
+    const after = Math.max(...[...responses.values()].map(({ failuresAfter }) => failuresAfter ?? index));
+    if (after >= index) return undefined;
+    const counts = new Map<NodeId, number>();
+    const ask = async (member: NodeId) => {
+      const count = await (member === context.id
+        ? policy?.failures?.().count(after, index)
+        : this.#ask<number>(member, { get: "failures", after, index }));
+      if (count !== undefined) counts.set(member, count);
+    };
+    await Promise.all([...responses.keys()].map(ask));
+    return counts.size === responses.size ? counts : undefined;
+  }
+
   #partsAt(index: number): Parts | null {
     return (this.#parts?.index === index && this.#parts.hashes) || null;
   }
@@ -331,6 +356,8 @@ export class StateComparison {
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
     if (request.get === "digest") return encodeJson(await this.#countedDigest(request));
     if (request.get === "parts") return encodeJson(this.#partsAt(request.index));
+    if (request.get === "failures")
+      return encodeJson(this.#options.policy?.failures?.().count(request.after, request.index));
     this.#receive(request);
     return encodeJson(null);
   }
@@ -348,7 +375,7 @@ export class StateComparison {
   /** Sends a request to a member; undefined if it does not answer. */
   async #ask<T = Corruption>(member: NodeId, request: Request): Promise<T | undefined> {
     const { electionTimeout } = this.#options.context.core.plan;
-    // A verdict waits for the parts.
+    // A verdict waits for the parts, which only explain it.
     const timeout = request.get === "digest" ? request.timeout : request.get === "parts" ? electionTimeout : TIMEOUT_MS;
     try {
       return decodeJson<T>(
@@ -368,7 +395,15 @@ export class StateComparison {
     const { decision, isCorrupt: isOutlier } = this;
     const hashes = policy?.parts?.();
     this.#parts = { index, hashes };
-    return { text, counts: this.#order.countDigest(), isOutlier, decision, ...(hashes && { hasParts: true }) };
+    const failuresAfter = policy?.failures?.().knownAfter;
+    return {
+      text,
+      counts: this.#order.countDigest(),
+      isOutlier,
+      decision,
+      failuresAfter,
+      ...(hashes && { hasParts: true }),
+    };
   }
 
   /** Brings the note on the disk up to date. If the disk fails, the next step tries again. */

@@ -22,7 +22,8 @@ import type { NodeId } from "../../traits/transport.js";
  *   report          none, unless all agree
  *   majority        a majority of those that took part
  *   largest group   a majority of all members, or else the earlier winners. If those differ, or there are none, it is
- *                   the largest group with a voter, and among equals the one with the lowest id
+ *                   the largest group with a voter. Among equals, it is the one on which the fewest commands have
+ *                   thrown, because another member may have acknowledged those, and then the one with the lowest id
  */
 export type Rule = "report" | "majority" | "largest group";
 
@@ -68,6 +69,14 @@ export interface Round {
   readonly rule: Rule;
   /** See `ComparisonPolicy.trusted`. */
   readonly trusted?: readonly NodeId[] | undefined;
+  /** By member, how many of the same commands have thrown there. Undefined unless all that took part have said so. */
+  readonly failures?: ReadonlyMap<NodeId, number> | undefined;
+}
+
+export interface Failures {
+  /** The member does not remember the commands up to this index. */
+  readonly knownAfter: number;
+  count(after: number, last: number): number;
 }
 
 export function sortedIds(...lists: (readonly NodeId[])[]): NodeId[] {
@@ -101,11 +110,12 @@ export function judge(before: Corruption, round: Round): Corruption {
 }
 
 /** Groups members by their digests, in the order in which the groups win a tie-break. */
-function groupsOf(compared: readonly NodeId[], { digests, learners = [] }: Round): NodeId[][] {
+function groupsOf(compared: readonly NodeId[], { digests, failures, learners = [] }: Round): NodeId[][] {
   const canLead = (group: NodeId[]) => Number(group.some((id) => !learners.includes(id)));
+  const failed = (group: NodeId[]) => Math.min(...group.map((id) => failures?.get(id) ?? 0));
   return [...new Set(compared.map((id) => digests.get(id)))]
     .map((digest) => compared.filter((id) => digests.get(id) === digest))
-    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length);
+    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || failed(one) - failed(other));
 }
 
 /** Applies the rule "largest group". */

@@ -18,12 +18,14 @@ type Row = readonly [name: string, rule: string, file: string, text: string, ins
 const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "node/repair/verdict": [
     ["prefers-the-highest-id", "Among equal groups, the one with the lowest id serves.",
-      JUDGE, "other.length - one.length)", "other.length - one.length || -1)"],
+      JUDGE, "failed(one) - failed(other))", "failed(one) - failed(other) || -1)"],
     ["prefers-a-small-group", "The largest group serves.", JUDGE, " || other.length - one.length", ""],
     ["lets-a-minority-clear-itself", "Only a majority of all members overturns a verdict.",
       JUDGE, 'rule === "majority" ? compared : members', "compared"],
   ],
   "replica/divergence/verdicts": [
+    ["drops-an-acknowledged-command", "Among equal groups, the one on which fewer commands have thrown serves.",
+      COMPARISON, "counts.size === responses.size ? counts", "counts.size < 0 ? counts"],
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
     ["ends-with-its-leader", "An outlier stays so, even if only its own note remembers the verdict.",
       COMPARISON, "sortedIds(outliers, noted)", "sortedIds(outliers, noted.slice(0, 0))"],

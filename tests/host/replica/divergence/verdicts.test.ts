@@ -171,6 +171,58 @@ describe("once outcomes differ", () => {
   });
 });
 
+describe("a command that throws on some members only", () => {
+  /** Its input names the members whose listener throws. */
+  const orders = (member: string) =>
+    defineMachine({
+      name: "orders",
+      initial: (): string[] => [],
+      commands: {
+        order(lines: string[], failing: string) {
+          lines.push(failing);
+          if (failing.includes(member)) throw new Error("no template");
+        },
+      },
+      queries: { lines: (lines: string[]) => lines.join() },
+    }) as Machine;
+  const send = (cluster: Cluster, ...inputs: string[]) =>
+    cluster.settle(Promise.allSettled(inputs.map((input) => cluster.member(2).commands["order"]?.(input))));
+
+  it.each([
+    ["ab", ["a"], "- a"],
+    ["ab", ["b"], "b -"],
+    ["ab", ["ab", "a", "b", "a"], "- a,a"],
+    ["abc", ["a", "b"], "- - a,b"],
+    ["abcd", ["ab"], "- - ab ab"],
+    ["abcde", ["ab", "ab", "cd", "ae"], "- - ab,ab,ae ab,ab,ae -"],
+  ])("leaves %s, after %j, with the largest group that has kept the most", async (settings, inputs, answers) => {
+    const cluster = await new Cluster(orders, settings).run();
+    await send(cluster, ...inputs);
+    await cluster.sleep(1000);
+    expect(await cluster.answers()).toBe(answers);
+  });
+
+  it("is kept if the fault follows the lead, and the other states wait for the operator", async () => {
+    const cluster = await new Cluster(orders, "abc").run();
+    for (const input of ["a", "b"]) {
+      await send(cluster, input);
+      await cluster.sleep(2000);
+    }
+    expect(await cluster.answers()).toBe("- - a,b");
+    await cluster.resync(1);
+    expect(await cluster.answers()).toBe("b b b");
+  });
+
+  it("counts only among the commands that all members remember", async () => {
+    const cluster = await new Cluster(orders, "ab").run();
+    await send(cluster, "ab", "ab");
+    await cluster.run([1]);
+    await send(cluster, "a");
+    await cluster.sleep(1000);
+    expect(await cluster.answers()).toBe("- a");
+  });
+});
+
 describe("a verdict without a majority", () => {
   it("outlasts restarts and leaders, overwrites nothing, and ends with a resync", async () => {
     const cluster = await new Cluster(notes, "abc").run();
@@ -428,7 +480,9 @@ it("the notice names the members that agree, the fields that differ, and the cau
   await cluster.compare();
   const details = 'nodes 1, 3 agree; node 2 agrees with no other; the difference is in field "last", field "lines")';
   expect(cluster.notices.filter((notice) => notice.includes(details))).toHaveLength(3);
-  expect(cluster.told).toMatch(/\(1\) a command reads the clock or randomness.*\(3\) a state is damaged.*not a cause/);
+  expect(cluster.told).toMatch(
+    /\(1\) a command, initial\(\) .* reads the clock.*\(3\) a state is damaged.*not a cause/,
+  );
 });
 
 describe("a cluster of an earlier release", () => {
