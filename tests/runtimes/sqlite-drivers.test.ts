@@ -74,6 +74,33 @@ it("Bun 1.3: a command may give run a script with a transaction of its own", asy
   expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toBe("2");
 });
 
+it.each(["Bun 1.3", "Bun"] as const)(
+  "%s: from cluster version 8, a script that is split counts as one",
+  async (name) => {
+    const source = `${IMPORTS} ${DRIVER}
+    const internal = (path) => import(new URL(path, import.meta.resolve("metalraft")));
+    const { Pin } = await internal("machine/pin.js");
+    const { rulesOf } = await internal("replica/state/cluster-version.js");
+    const machine = defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)), commands: {} });
+    const attempt = (call) => { try { return call().changes; } catch { return "throws"; } };
+    const runScripts = (db) => [
+      attempt(() => db.run("CREATE TABLE t (a DEFAULT (date('now'))); INSERT INTO t VALUES (0); INSERT INTO t VALUES (1)")),
+      attempt(() => db.run("INSERT INTO t VALUES (2); INSERT INTO t VALUES (date('2027-01-01') || 'create')")),
+      attempt(() => db.exec("INSERT INTO t VALUES (?); INSERT INTO t VALUES (date('2027-01-01') || 'drop')", [3])),
+    ];
+    for (const version of [7, 8]) {
+      const { close, durability, state } = await machine.openStore({ id: 1, directory: async () => undefined });
+      await durability.transaction(1, () => {
+        durability.isolation.pin(new Pin("secret", { index: 1, seedLow: 1, seedHigh: 2, time: 0 }, rulesOf(version)));
+        console.log(String(runScripts(state)));
+      });
+      await close();
+    }`;
+    const { directory } = new Project().write({ "main.mjs": source });
+    expect(await run(directory, RUNTIMES[name], ["main.mjs"])).toBe("1,1,throws\n2,2,2");
+  },
+);
+
 it("Bun 1.3: a part of a script that has no words is still a syntax error", async () => {
   const source = `${IMPORTS} ${DRIVER}
     const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),

@@ -19,7 +19,7 @@ const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cac
 const COMPUTED_IMPORT = /(?<![\w$.#"'`]|async )import\((?!"[^"]*"[,)]|[^()]*\) \{)/;
 const OWN_DIRECTORY = /\b__meta\d*\.(url|dirname|filename|resolve)\b/;
 const ENVIRONMENT = /(?:process\w*|__meta\d*|Bun)\.env\b(?:\??\.(\w+)|\["(\w+)"\])?|\benv\b[^=\n]*\} = process;/g;
-const DRAWS_BYTES = /\b(getRandomValues|randomBytes|randomFill(Sync)?|randomInt|randomUUIDv7)\)?\(/;
+const DRAWS_BYTES = /\b(getRandomValues|randomBytes|pseudoRandomBytes|randomFill(Sync)?|randomInt|randomUUIDv7)\)?\(/;
 const MAX_LINES = 5;
 
 export interface Warning {
@@ -148,7 +148,9 @@ function checkPackage(name: string, code: string, isComputed: (code: string) => 
 function checkDraws(name: string, code: string): Warning[] {
   const source = KNOWN_PACKAGES.test(name) || !/crypto/i.test(code) ? undefined : DRAWS_BYTES.exec(code)?.[1];
   if (source === undefined) return [];
-  const message = `the package ${name} uses ${source}(), so a command fails if it reaches that call: ${RANDOM_HINT}`;
+  const message =
+    `the package ${name} uses ${source}(), so a command fails if it reaches that call: ${RANDOM_HINT}. ` +
+    `If its random bytes reach neither the state nor a result, add --external ${name}`;
   return [{ subject: `${name}:${source}`, message }];
 }
 

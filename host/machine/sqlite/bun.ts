@@ -4,7 +4,7 @@ import { runsBefore } from "../../base/old-runtimes.js";
 import type { SqliteDatabase } from "./driver.js";
 import { COMMENT, splitScript } from "./sql-text.js";
 
-type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
+export type Execute = (sql: unknown, ...parameters: unknown[]) => { readonly changes?: number } | undefined;
 
 /** Matches a character that SQLite does not take for white space. */
 const NOT_BLANK = /[^ \t\n\v\f\r\ufeff]/;
@@ -29,20 +29,24 @@ export function exposeScriptErrors(db: SqliteDatabase): boolean {
       // SQLite reads up to the first NUL.
       const [script = ""] = sql.split("\0", 1);
       const [first = sql, ...others] = splitScript(script).filter((part) => NOT_BLANK.test(part.replace(COMMENT, "")));
-      // As Bun does, this binds the parameters to the first statement only, and adds up the changes.
-      return others.reduce(
-        (before, part) => {
-          const result = execute(part);
-          return result?.changes === undefined
-            ? result
-            : { ...result, changes: result.changes + (before?.changes ?? 0) };
-        },
-        execute(first, ...parameters),
-      );
+      return [first, ...others].map(asOneScript(execute, parameters)).at(-1);
     };
     Reflect.set(db, method, inParts);
   }
   return true;
+}
+
+/** Makes the function that runs a script's parts in turn. As Bun does, it binds only the first, and adds up the changes. */
+export function asOneScript(execute: Execute, parameters: readonly unknown[]): (part: string) => ReturnType<Execute> {
+  let isFirst = true;
+  let changes = 0;
+  return (part) => {
+    const result = isFirst ? execute(part, ...parameters) : execute(part);
+    const isJoined = !isFirst && result?.changes !== undefined;
+    isFirst = false;
+    changes += result?.changes ?? 0;
+    return isJoined ? { ...result, changes } : result;
+  };
 }
 
 /**

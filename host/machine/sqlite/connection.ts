@@ -5,7 +5,7 @@
 
 import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
-import { closeNow, exposeScriptErrors, hasOwnQuery } from "./bun.js";
+import { asOneScript, closeNow, type Execute, exposeScriptErrors, hasOwnQuery } from "./bun.js";
 import { refuseClosedCall } from "./closed-calls.js";
 import {
   type Executable,
@@ -26,7 +26,7 @@ import { QueryScope } from "./query-scope.js";
 import type { Scope, Sql } from "./scope.js";
 import { outline, splitScript } from "./sql-text.js";
 import { canCacheStatements, isCacheable, MAX_STATEMENTS, StatementCache } from "./statement-cache.js";
-import { statisticsNotice, withoutOptimize } from "./statistics.js";
+import { IGNORED_OPTIMIZE, statisticsNotice, withoutOptimize } from "./statistics.js";
 import { findWrite, refuseStrayWrite } from "./stray-writes.js";
 
 /** The key that marks a statement whose methods are already wrapped: a `prepare` with a cache returns it again. */
@@ -90,6 +90,8 @@ export class Connection<Database extends SqliteDatabase> {
   #refusesStrays = false;
   /** The notice about the function that has opened the file, until there is a listener. */
   #openingNotice: StoreNotice | undefined;
+  /** The listener for the first `PRAGMA optimize`. */
+  #onOptimize: ((notice: StoreNotice) => void) | undefined;
 
   constructor(readonly db: Database) {
     const splitsScripts = exposeScriptErrors(db);
@@ -98,7 +100,7 @@ export class Connection<Database extends SqliteDatabase> {
     this.raw = { exec, prepare };
     this.#canCache = canCacheStatements(db);
     this.#allowsNesting = !(this.#canCache && "unsafeMode" in db);
-    db.exec = (text, ...rest) => this.#exec(this.#adapt(text), (sql) => exec(sql, ...rest));
+    db.exec = (text, ...rest) => this.#exec(this.#adapt(text), this.#bind(exec, rest));
     db.prepare = (given, ...rest) => {
       const text = this.#adapt(given);
       // Also in a query: a command may take the statement from a cache.
@@ -108,7 +110,7 @@ export class Connection<Database extends SqliteDatabase> {
     };
     // The methods below use neither `exec` nor `prepare`. This one is of better-sqlite3.
     this.#wrapSql("pragma", (text, call) => {
-      const pragma = withoutOptimize(`PRAGMA ${text}`);
+      const pragma = this.#withoutOptimize(`PRAGMA ${text}`);
       return this.#guard(this.#describe(pragma), () => call(pragma.slice("PRAGMA ".length)));
     });
     // These are of Bun.
@@ -172,6 +174,7 @@ export class Connection<Database extends SqliteDatabase> {
   serve(path: string, notice: ((notice: StoreNotice) => void) | undefined): void {
     this.directory = resolve(dirname(path)) + sep;
     this.#refusesStrays = notice !== undefined;
+    this.#onOptimize = notice;
     if (this.#openingNotice !== undefined) notice?.(this.#openingNotice);
     if (!this.#canCache || !this.isTrackedFromStart) return;
     this.#cache = new StatementCache((text) => this.#runInScope(this.#describe(text), () => this.raw.prepare(text)));
@@ -322,10 +325,14 @@ export class Connection<Database extends SqliteDatabase> {
 
   #wrapSql(method: string, wrapper: (text: string, call: (text: string) => unknown, rest: unknown[]) => unknown): void {
     this.#wrap(method, ([first, ...rest], call) =>
-      typeof first === "string"
-        ? wrapper(this.#adapt(first), (text) => call(text, ...rest), rest)
-        : call(first, ...rest),
+      typeof first === "string" ? wrapper(this.#adapt(first), this.#bind(call, rest), rest) : call(first, ...rest),
     );
+  }
+
+  /** Gives a method of the driver its other arguments. The result is called for each part of a script that is split. */
+  #bind(method: (text: string, ...rest: unknown[]) => unknown, rest: readonly unknown[]): (text: string) => unknown {
+    const joinsScripts = !this.#isWriting || this.pinned?.overrides.pin?.rules.joinsScripts;
+    return joinsScripts ? asOneScript(method as Execute, rest) : (text) => method(text, ...rest);
   }
 
   #refuse(): never {
@@ -334,8 +341,16 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Replaces SQL whose effect would differ between members with SQL that means the same. */
   #adapt(text: string): string {
-    const adapted = withoutOptimize(text);
+    const adapted = this.#withoutOptimize(text);
     return this.#julianDays?.rewrite(adapted) ?? adapted;
+  }
+
+  #withoutOptimize(text: string): string {
+    const adapted = withoutOptimize(text);
+    if (adapted === text) return text;
+    this.#onOptimize?.(IGNORED_OPTIMIZE);
+    this.#onOptimize = undefined;
+    return adapted;
   }
 
   /** Like {@link #admit}, for the methods whose SQL reaches the driver unchanged in earlier entries. */

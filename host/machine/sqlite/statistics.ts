@@ -14,6 +14,12 @@ const ANALYZE = /^ANALYZE\b/i;
 /** Like `PRAGMA optimize`, this may return rows and returns none. */
 const NO_EFFECT = "PRAGMA table_info('')";
 
+export const IGNORED_OPTIMIZE: StoreNotice = {
+  kind: "local-statistics",
+  message:
+    "PRAGMA optimize is ignored, because it would give each member other statistics: run ANALYZE in a command instead",
+};
+
 export function withoutOptimize(script: string): string {
   if (!/optimize/i.test(script)) return script;
   return mapScript(script, (statement) => (OPTIMIZE.test(outline(statement)) ? NO_EFFECT : statement));

@@ -54,9 +54,12 @@ export class ExpectedSchemas {
     return this.#versions.has(version);
   }
 
-  /** Finds what a version expects that the `real` database on which it runs lacks. */
-  checkRunning(version: number, real: Columns): SchemaGap | undefined {
-    return this.#check(version, real, (names) =>
+  /**
+   * Finds what a version expects that the `real` database on which it runs lacks.
+   * @param isActive false for code that has yet to be activated, which a gap can still stop without an outage
+   */
+  checkRunning(version: number, real: Columns, isActive = true): SchemaGap | undefined {
+    return this.#check(version, real, isActive, (names) =>
       version < this.newest.version
         ? describeWrongPrevious(`initial() of previous (version ${version}) makes`, names)
         : `initial() of version ${version} makes ${names}, which the database lacks. initial() runs only for a new cluster: change the ` +
@@ -69,16 +72,24 @@ export class ExpectedSchemas {
     return this.#check(
       version,
       real,
+      false,
       (names) => `the migration leaves out ${names}, which initial() of version ${version} makes`,
     );
   }
 
-  #check(version: number, real: Columns, describe: (names: string) => string): SchemaGap | undefined {
+  #check(
+    version: number,
+    real: Columns,
+    isActive: boolean,
+    describe: (names: string) => string,
+  ): SchemaGap | undefined {
     const { columns, strict } = this.#versions.get(version) ?? {};
     const missing = columns === undefined ? [] : findMissing(columns, real);
     if (missing.length === 0) return undefined;
     const except = strict?.except ?? (this.newest.migrations === undefined ? MIGRATORS_TABLES : undefined);
-    const isForbidden = except !== undefined && missing.some(({ table }) => !except.includes(table.toLowerCase()));
+    // A command may have dropped a table. Unlike a column that `SELECT *` leaves out, its lack cannot go unnoticed.
+    const grave = isActive && strict === undefined ? missing.filter(({ column }) => column !== undefined) : missing;
+    const isForbidden = except !== undefined && grave.some(({ table }) => !except.includes(table.toLowerCase()));
     return { isForbidden, message: describe(nameMissing(missing)) };
   }
 }

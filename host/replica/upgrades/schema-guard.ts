@@ -1,7 +1,7 @@
 /**
  * Compares a member's SQLite database with the schema that its code expects. If a table or column is missing after a
  * rehearsed migration, the rehearsal fails. If it is missing while the version runs, the member is not ready. Tables in
- * `strict.except` only cause a notice.
+ * `strict.except` only cause a notice, and so does a whole table of the running version without `strict`.
  *
  * For a state in memory, the fields of `initial` stand in for a schema (state-checks.ts).
  *
@@ -98,7 +98,7 @@ export class SchemaGuard {
     await queue.exclusively(async () => {
       real = await readColumns(store);
     });
-    const gap = real && this.expected.checkRunning(machine.version, real);
+    const gap = real && this.expected.checkRunning(machine.version, real, false);
     return gap?.isForbidden === true ? gap.message : undefined;
   }
 

@@ -514,8 +514,10 @@ test("no member gathers statistics by itself, or else that is reported", async (
   const { commands } = await start(shop);
   const count = () => commands.value("SELECT count(*) FROM sqlite_master WHERE name = 'sqlite_stat1'");
   await commands.exec("CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1), (2)");
+  notices.length = 0;
   await commands.exec("SELECT 1; /* weekly */ pragma main.optimize = 0x10002; SELECT * FROM pragma_optimize(0x10002)");
   assert.equal(await count(), 0);
+  assert.match(noticeOf("local-statistics"), /PRAGMA optimize is ignored.*run ANALYZE in a command/);
   await commands.exec("PRAGMA analysis_limit = 400; ANALYZE; SELECT 'PRAGMA optimize'");
   assert.equal(await count(), 1);
 });

@@ -111,6 +111,6 @@ test("follows a variable to a file that is not included", async () => {
 
 test("warns of any package that draws random bytes", async () => {
   expect(await warningsOf('require("tokens").make()')).toEqual([
-    expect.stringMatching(/^the package tokens uses getRandomValues\(\).*context\.uuid\(\)/),
+    expect.stringMatching(/^the package tokens uses getRandomValues\(\).*context\.uuid\(\).* --external tokens$/),
   ]);
 });

@@ -77,17 +77,16 @@ it("julianday becomes a real at the switch, also on a connection that has overri
   expect(await all()).toEqual(Array(3).fill("2,2,2,2.5,2.5"));
 });
 
-it.each([
-  { title: "differ before the switch, as in the digest of 2.0.0", restarted: [1, 2], outliers: [3] },
-  { title: "agree after the switch", restarted: [1, 2, 3], outliers: undefined },
-])("members with -0 and with 0 $title", async ({ outliers, restarted }) => {
+it("members with -0 and with 0 agree on both sides of the switch", async () => {
   const connectOf = (id: number) => (file: string) => {
     const db = openDatabase(file);
     Reflect.get(db, "function").call(db, "zero", () => (id === 3 ? -0 : 0n));
     return db;
   };
   const { add, compare, restart } = await startEarlier((id) => define(connectOf(id)));
-  for (const id of restarted) await restart(id);
-  await add("zero()");
-  expect((await compare())?.outliers).toEqual(outliers);
+  for (const id of [1, 2, 3]) {
+    await restart(id);
+    await add("zero()");
+    expect(await compare()).toBeUndefined();
+  }
 });

@@ -1,8 +1,8 @@
 /** A SQLite machine without `strict`, in real bundles. `SELECT *` hides a missing column, so no command would fail. */
 
 import { expect, it, onTestFinished } from "vitest";
-import { defineMachine, startReplica } from "../../../../host/index.js";
-import { BETTER_SQLITE, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+import { defineDurableMachine, defineMachine, sqliteStore, startReplica } from "../../../../host/index.js";
+import { BETTER_SQLITE, type Database, openDatabase, SQLITE_DRIVER, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 import { Project } from "../../machine/bundle/project.js";
 
 const DRIVER =
@@ -92,4 +92,25 @@ it("a restore of a state in memory refuses a new field without a migration, but 
   for (const [data, more] of Object.entries({ edited: {}, later: { version: 2, migrate: Object } }))
     await expect(restore(tillWith({ fees: 0 }, more), data)).rejects.toThrow('lacks "fees", which initial() has');
   await restore(tillWith({ fees: 0 }, { version: 2, migrate: (old: object) => ({ ...old, fees: 0 }) }), "later");
+});
+
+it.skipIf(WITHOUT_SQLITE[0]).each([
+  ["DROP TABLE staging", false, true],
+  ["DROP TABLE staging", true, false],
+  ["ALTER TABLE staging DROP note", false, false],
+])("after a command's %s, the next start reports the gap (strict: %s, ready: %s)", async (sql, strict, isReady) => {
+  const machine = defineDurableMachine({
+    name: "users",
+    ...sqliteStore(openDatabase),
+    strict,
+    initial: (db: Database) => void db.exec("CREATE TABLE staging (name, note)"),
+    commands: { drop: (db: Database) => void db.exec(sql) },
+  });
+  const [data, kinds] = [new Project().path("data"), [] as string[]];
+  const first = await startReplica(machine, { data, onNotice: () => undefined });
+  await first.commands.drop().finally(() => first.stop());
+  const second = await startReplica(machine, { data, onNotice: ({ kind }) => void kinds.push(kind) });
+  onTestFinished(() => second.stop());
+  await expect.poll(() => kinds).toEqual(["schema-differs"]);
+  await expect.poll(() => second.unreadyReason?.includes("staging") ?? "ready").toBe(isReady ? "ready" : true);
 });
