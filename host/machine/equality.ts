@@ -105,7 +105,7 @@ class Visit extends Hasher {
 
 /**
  * Hashes an object in steps, without recursion. It must not change meanwhile.
- * @param children gets the hashes of the objects that the root holds directly, except those that were met deeper before
+ * @param children gets the hashes of the objects that the root holds directly
  */
 export function* hashInSteps(root: object, children?: Map<unknown, DataHash>): Generator<undefined, DataHash> {
   const remembered = new Map<object, Visit>();
@@ -126,6 +126,7 @@ export function* hashInSteps(root: object, children?: Map<unknown, DataHash>): G
     const item = visit.items[visit.next++];
     if (typeof item === "object" && item !== null) {
       const child = enter(item, visit, remembered);
+      if (child === undefined && visit.depth === 0) children?.set(item, remembered.get(item) as Visit);
       words += child?.words ?? 1;
       visit = child ?? visit;
     } else {

@@ -21,7 +21,7 @@ const CHARACTERS_PER_VALUE = 32;
 const KINDS: readonly unknown[] = ["Array", "Object", "Map", "Set", "Date", "Uint8Array"];
 const NO_ITEMS: readonly unknown[] = [];
 /** Some keys of each large object. While it still has enough of them, it is large, and its keys need not be listed. */
-const witnesses = new WeakMap<object, readonly string[]>();
+const witnesses = new WeakMap<object, string[]>();
 
 /** The hash of a key or an index, together with the value that was written there. */
 export function hashOfWrite(key: unknown, value: unknown): number {
@@ -100,14 +100,20 @@ function sampleOf(object: object, kind: DataKind, limit: number): readonly unkno
 
 /** An object's keys and values in turn, sorted by key; none if it has more keys than the limit. */
 function fieldsOf(object: object, limit: number): readonly unknown[] {
-  let found = 0;
-  for (const key of witnesses.get(object) ?? []) if (Object.hasOwn(object, key) && ++found > limit) return NO_ITEMS;
+  const known = witnesses.get(object) ?? [];
+  // The newest keys are tried first, because a dictionary that serves as a queue loses its oldest.
+  for (let at = known.length - 1, found = 0; at >= 0; at--) {
+    if (!Object.hasOwn(object, known[at] as string)) known.splice(at, 1);
+    else if (++found > limit) return NO_ITEMS;
+  }
   const keys = Object.keys(object);
   if (keys.length <= limit) return sortedItemsOf(object, keys);
   if (keys.length > ITEM_BUDGET) {
-    // The newest keys come first, because a dictionary that serves as a queue loses its oldest.
     const step = Math.ceil(keys.length / (4 * MAX_ITEMS));
-    witnesses.set(object, keys.filter((_, at) => at % step === 0).reverse());
+    witnesses.set(
+      object,
+      keys.filter((_, at) => at % step === 0),
+    );
   }
   return NO_ITEMS;
 }

@@ -3,6 +3,7 @@
  * Code that bypasses the undo log removes them.
  */
 
+import { dataKindOf } from "../plain-data.js";
 import type { CollectionGuard, CollectionKind } from "./collection-guard.js";
 import { current, Link, rawOf, viewOf } from "./guard.js";
 import { ViewIterator } from "./view-iterator.js";
@@ -71,13 +72,27 @@ const READERS: Methods = {
   },
 };
 
-/** These read a Set's own members directly, so they get a Set of the views. */
+/** The operations that need to read only their argument, if that is the smaller collection. */
+const WITH_SMALLER: Readonly<Record<string, (keys: unknown[], isMember: (key: unknown) => boolean) => unknown>> = {
+  intersection: (keys, isMember) => new Set(keys.filter(isMember)),
+  isSupersetOf: (keys, isMember) => keys.every(isMember),
+  isDisjointFrom: (keys, isMember) => !keys.some(isMember),
+  isSubsetOf: () => false,
+};
+
+/** The engine's own operation reads a Set's members directly, so it gets a Set of the views. */
+function operate(name: string, guard: CollectionGuard, argument: unknown): unknown {
+  const [other, quick] = [argument as Set<unknown>, WITH_SMALLER[name]];
+  const kind = dataKindOf(Object(other));
+  if (quick === undefined || (kind !== "Set" && kind !== "Map") || other.size >= guard.size)
+    return Reflect.get(Set.prototype, name).call(new Set(guard.view as Set<unknown>), other);
+  // As in a Set of the views, an object that the program has kept is no member.
+  return quick([...other.keys()], (key) => guard.shown.has(rawOf(key)) && Object.is(viewOf(rawOf(key)), key));
+}
+
 const SET_OPERATIONS: Methods = Object.fromEntries(
   ["union", "intersection", "difference", "symmetricDifference", "isSubsetOf", "isSupersetOf", "isDisjointFrom"].map(
-    (name): [string, Method] => [
-      name,
-      (guard, other) => Reflect.get(Set.prototype, name).call(new Set(guard.view as Set<unknown>), other),
-    ],
+    (name): [string, Method] => [name, (guard, other) => operate(name, guard, other)],
   ),
 );
 

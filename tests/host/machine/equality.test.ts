@@ -1,7 +1,7 @@
 /** The definition of equal states. */
 
 import { expect, it } from "vitest";
-import { areEqualStates, hashOf } from "../../../host/machine/equality.js";
+import { areEqualStates, hashInSteps, hashOf } from "../../../host/machine/equality.js";
 
 it("tells types, values and the order of collections apart", () => {
   const map = (...keys: string[]) => new Map(keys.map((key) => [key, 1]));
@@ -49,6 +49,16 @@ it("compares cycles, deep chains and parts that double at each level", () => {
     return { chain, tree };
   };
   expect([areEqualStates(build(1), build(1)), areEqualStates(build(1), build(2))]).toEqual([true, false]);
+});
+
+it("gives the hash of each field in its steps, also of one that an earlier field has reached", () => {
+  const root = { children: [] as object[] };
+  root.children.push({ parent: root });
+  const state = { byId: new Map([[0, root]]), root, self: {} };
+  state.self = state;
+  const children = new Map();
+  for (const _ of hashInSteps(state, children));
+  expect(new Set(children.keys())).toEqual(new Set(Object.values(state)));
 });
 
 it("keeps its hash, which other releases compare", () => {

@@ -1,6 +1,6 @@
 /** The checksum of a command's writes: what it tells apart, and what it must not. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { change, checksumsOfExamples, range, type Shop, shop } from "./examples.js";
 
 type Command = (state: Shop) => unknown;
@@ -75,4 +75,19 @@ it("follows a dictionary that was large and has become small", () => {
   change(large, ({ names }) => Object.assign(names, { k1: 7 }));
   change(large, ({ names }) => range(99).map((id) => Reflect.deleteProperty(names, `k${id + 1}`)));
   expect(change(large, count).checksum).toBe(change({ names: { k0: 0 } }, count).checksum);
+});
+
+it.each([
+  ["all its keys", 0],
+  ["its newest keys", 40],
+])("does not keep looking for the keys of a dictionary that has lost %s", (_, left) => {
+  const state = { jobs: Object.fromEntries(range(5000).map((id) => [`k${id}`, id])) };
+  const touch = ({ jobs }: typeof state) => Object.assign(jobs, { k0: (jobs["k0"] ?? 0) + 1 });
+  change(state, touch);
+  change(state, ({ jobs }) => range(5000 - left).map((id) => Reflect.deleteProperty(jobs, `k${id + left}`)));
+  const lookUps = vi.spyOn(Object, "hasOwn");
+  change(state, touch);
+  const count = lookUps.mock.calls.length;
+  lookUps.mockRestore();
+  expect(count).toBeLessThan(100);
 });
