@@ -253,9 +253,10 @@ export class Resync implements PeerSubscriber {
     const [, status] = found;
     if (status === undefined) throw new BadChangeError(`member ${from} does not respond: start it, or choose another`);
     if (status.canSendState === true) return;
+    const hasSource = this.monitor.statuses().some(([, other]) => other?.canSendState === true);
     throw new BadChangeError(
       `member ${from} cannot send its state, because it has none yet, is stuck or runs the wrong program: ` +
-        "choose another",
+        (hasSource ? "choose another" : "no other member can either, so first roll back to the deployed program"),
     );
   }
 
