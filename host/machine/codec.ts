@@ -69,7 +69,7 @@ export function checkData(value: unknown, subject: string, root: string): void {
     if (++objects > MAX_OBJECTS) return `one of more than ${MAX_OBJECTS} objects`;
     return depth < MAX_DEPTH || `nested more than ${MAX_DEPTH} levels deep, or contains itself`;
   };
-  for (const _ of walk(value, { subject, root, isState: false, enter }));
+  for (const _ of walk(value, { subject, root, enter }));
 }
 
 /** Encodes plain data as CBOR. The value must have passed {@link checkData}. */

@@ -1,11 +1,11 @@
 /**
  * Warns while a replica runs if its state may not fit into the heap at the next start. A loaded state can be much larger than the running
- * one, because a text that many places share becomes a copy for each of them.
+ * one, because a text that many places share becomes a copy for each of them. And a scan gives each object a view.
  */
 
 import { oldSpaceBytes } from "../base/system.js";
 import type { StoreNotice } from "./machine.js";
-import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
+import { type DataKind, dataKindOf, isIrregular, itemsOf, walk } from "./plain-data.js";
 
 /** The fraction of the heap for a state. The rest is for the program, and for the old state while a snapshot loads. */
 const STATE_SHARE = 1 / 2;
@@ -16,6 +16,15 @@ const MAX_GROWTH = 16;
 const SLOT_BYTES = 8;
 const OBJECT_BYTES = 48;
 const BOX_BYTES = 20;
+/** The rough size of the view that an object keeps once a handler has reached it. A Set gets many hidden methods. */
+const VIEW_BYTES: Readonly<Record<DataKind, number>> = {
+  Object: 170,
+  Array: 220,
+  Map: 210,
+  Set: 930,
+  Date: 90,
+  Uint8Array: 90,
+};
 /** The rough size of each key or value in a hash table of V8. */
 const TABLE_BYTES = 16;
 /** The most keys and values of an object that counts as a record with a shared shape, and not as a hash table. */
@@ -26,6 +35,7 @@ export class HeapMonitor {
 
   constructor(
     private readonly notice: (notice: StoreNotice) => void,
+    private readonly hasViews: boolean,
     private readonly limit = oldSpaceBytes(),
   ) {}
 
@@ -33,19 +43,26 @@ export class HeapMonitor {
    * Warns, at most once, if a state may not fit the heap. It works in steps, and the state must not change.
    * @param shared the objects that occur more than once in it
    */
-  *check(state: unknown, shared: ReadonlySet<object>, snapshotBytes: number): Generator<undefined, void> {
-    const { limit } = this;
-    if (this.#hasWarned || snapshotBytes * MAX_GROWTH < limit * STATE_SHARE) return;
-    const bytes = yield* loadedBytes(state, shared);
+  *check(
+    state: unknown,
+    shared: ReadonlySet<object>,
+    snapshotBytes: number,
+    objects: number,
+  ): Generator<undefined, void> {
+    const { hasViews, limit } = this;
+    const maxBytes = snapshotBytes * MAX_GROWTH + (hasViews ? objects * VIEW_BYTES.Set : 0);
+    if (this.#hasWarned || maxBytes < limit * STATE_SHARE) return;
+    const bytes = yield* loadedBytes(state, shared, hasViews);
     if (bytes < limit * STATE_SHARE) return;
     this.#hasWarned = true;
     this.notice({
       kind: "state-too-large",
       message:
-        `the next start may run out of memory: the snapshot has ${mebibytes(snapshotBytes)} MiB and takes about ${mebibytes(bytes)} MiB ` +
+        `${hasViews ? "a scan of the state or " : ""}the next start may run out of memory: the snapshot has ${mebibytes(snapshotBytes)} MiB and takes about ${mebibytes(bytes)} MiB ` +
         `of heap when it is loaded, and the heap's limit is ${mebibytes(limit)} MiB. Start all members with ` +
         `--max-old-space-size=${mebibytes((2 * bytes) / STATE_SHARE)}, or make the state smaller. ` +
-        "A string that occurs in many places is loaded as that many copies",
+        "A string that occurs in many places is loaded as that many copies" +
+        (hasViews ? ", and each object needs a view unless the machine has atomic: false" : ""),
     });
   }
 }
@@ -55,21 +72,22 @@ function mebibytes(bytes: number): number {
 }
 
 /** Estimates the heap that a copy of the state takes. */
-function* loadedBytes(state: unknown, shared: ReadonlySet<object>): Generator<undefined, number> {
+function* loadedBytes(state: unknown, shared: ReadonlySet<object>, hasViews: boolean): Generator<undefined, number> {
   const unseen = new Set(shared);
   let bytes = 0;
   const enter = (object: object) => {
     if (shared.has(object) && !unseen.delete(object)) return false;
-    bytes += ownBytes(object);
+    const kind = dataKindOf(object) as DataKind;
+    bytes += ownBytes(object, kind === "Array" && shared.has(object) && isIrregular(object) ? "Object" : kind);
+    if (hasViews) bytes += VIEW_BYTES[kind];
     return true;
   };
-  yield* walk(state, { subject: "the state", root: "state", isState: false, enter });
+  yield* walk(state, { subject: "the state", root: "state", enter, onIrregular() {} });
   return bytes;
 }
 
 /** The heap that an object takes with its texts and numbers, but without nested objects or a Uint8Array's contents. */
-function ownBytes(object: object): number {
-  const kind = dataKindOf(object) as DataKind;
+function ownBytes(object: object, kind: DataKind): number {
   const items = itemsOf(object, kind);
   const isRecord = kind === "Object" && items.length <= MAX_RECORD_ITEMS;
   const slot = isRecord || kind === "Array" ? SLOT_BYTES : TABLE_BYTES;

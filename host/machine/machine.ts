@@ -229,8 +229,11 @@ export interface StateStore<State = unknown> {
   state: State;
   /** Set if the state outlives the process. Only then may commands and queries return promises. */
   readonly durability?: Durability;
-  /** The state as a stream. No command runs until the stream has ended, or `resume` was called. */
-  snapshot(resume: () => void): AsyncIterable<Uint8Array>;
+  /**
+   * The state as a stream. No command runs until the stream has ended, or `resume` was called.
+   * @param mustBeRegular whether a member may have to read it that knows no irregular values (state-codec.ts)
+   */
+  snapshot(resume: () => void, mustBeRegular?: boolean): AsyncIterable<Uint8Array>;
   /**
    * The state as bytes that are equal on all members at one index. Without this method, states are not compared.
    * @param digest for a durable store, that of the active version

@@ -30,8 +30,13 @@ export interface WalkOptions {
   readonly subject: string;
   /** The first step of the path in an error, such as "input". */
   readonly root: string;
-  /** Whether the value is a state. A copy must behave alike, so Buffers, getters and hidden fields are refused. */
-  readonly isState: boolean;
+  /**
+   * Set for a state, and called with each of its {@link isIrregular} values. A copy of a state must behave alike, so
+   * getters and hidden fields are refused.
+   */
+  readonly onIrregular?: (value: object) => void;
+  /** A sentence to append to an error. */
+  readonly hint?: string;
   /**
    * Called for each object.
    * @returns whether to check its contents; or why it is refused
@@ -56,7 +61,7 @@ export function* walk(root: unknown, options: WalkOptions): Generator<undefined,
     const problem = visit(value, levels, options);
     if (problem !== undefined) {
       const path = options.root + pathOf(levels);
-      const hint = isArgument(options) ? hintFor(value) : "";
+      const hint = isArgument(options) ? hintFor(value) : (options.hint ?? "");
       throw new DataError(
         `${options.subject}: ${path} is ${problem}. Only plain data can be replicated: ${PLAIN}${hint}`,
         path,
@@ -160,6 +165,17 @@ function itemsOfMap(map: Map<unknown, unknown>): unknown[] {
   return items;
 }
 
+/**
+ * Whether a value is plain data only in a state: a Buffer, or an array with holes or extra properties, such as the
+ * result of `match()`. The items of such an array are its keys and values, like an object's, so holes cost nothing.
+ */
+export function isIrregular(value: object): boolean {
+  if (!Array.isArray(value)) return ArrayBuffer.isView(value) && globalThis.Buffer?.isBuffer(value) === true;
+  if (Object.values(value).length !== value.length) return true;
+  // It may have as many extra properties as holes.
+  return value.includes(undefined) && value.findIndex((_, at) => !(at in value)) >= 0;
+}
+
 const HOLE = Symbol("hole");
 
 /** Checks one value, without its contents. Returns what is wrong with it, if anything. */
@@ -171,11 +187,17 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
   if (kind === undefined) return `an instance of ${value.constructor?.name || "a class"}`;
   const entered = options.enter(value, levels.length);
   if (entered !== true) return entered === false ? undefined : entered;
-  const problem = checkKeys(value, kind) ?? (options.isState ? checkBehaviour(value, kind) : undefined);
+  const { onIrregular } = options;
+  let shape = kind;
+  if (kind !== "Object" && onIrregular !== undefined && isIrregular(value)) {
+    onIrregular(value);
+    if (kind === "Array") shape = "Object";
+  }
+  const problem = onIrregular === undefined ? checkKeys(value, kind) : checkInState(value, shape);
   if (problem !== undefined) return problem;
   // Most objects are rows, which need no level of their own.
-  if (kind !== "Object" || !Object.values(value).every(isScalar))
-    levels.push({ kind, items: itemsOf(value, kind), next: 0 });
+  if (shape !== "Object" || !Object.values(value).every(isScalar))
+    levels.push({ kind: shape, items: itemsOf(value, shape), next: 0 });
   return undefined;
 }
 
@@ -210,15 +232,19 @@ export function isScalar(value: unknown): boolean {
   return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
 }
 
-function checkBehaviour(value: object, kind: DataKind): string | undefined {
-  if (kind === "Uint8Array" && value.constructor.name === "Buffer")
-    return "a Buffer, which would return as a Uint8Array";
+/** Says why a copy of an object would behave differently, whatever its contents are. */
+function checkInState(value: object, kind: DataKind): string | undefined {
+  const problem = kind === "Array" ? undefined : checkKeys(value, kind);
+  if (problem !== undefined) return problem;
+  if (kind === "Uint8Array" && value.constructor.name === "Buffer" && !isIrregular(value))
+    return "a Buffer of a package, which would return as a Uint8Array";
   if (kind !== "Object")
     return hasExtraProperty(value, kind) ? `${withArticle(kind)} with an extra property` : undefined;
   for (const key of Object.getOwnPropertyNames(value)) {
     const property = Object.getOwnPropertyDescriptor(value, key);
     if (property?.writable === undefined) return `an object with a getter or setter for ${key}`;
-    if (property.enumerable !== true) return `an object with the hidden property ${key}`;
+    if (property.enumerable !== true && !(key === "length" && Array.isArray(value)))
+      return `an object with the hidden property ${key}`;
   }
   return undefined;
 }
@@ -228,8 +254,7 @@ function hasExtraProperty(value: object, kind: DataKind): boolean {
   // The undo log gives a collection a hidden iterator.
   const isCollection = kind === "Map" || kind === "Set";
   if (Object.getOwnPropertySymbols(value).some((key) => !isCollection || key !== Symbol.iterator)) return true;
-  if (kind === "Uint8Array") return hasNamedProperty(value as Uint8Array);
-  return Array.isArray(value) && value.length > VALUES_PER_STEP && Object.values(value).length > value.length;
+  return kind === "Uint8Array" && hasNamedProperty(value as Uint8Array);
 }
 
 function withArticle(kind: DataKind): string {

@@ -20,7 +20,7 @@ import {
   type Undo,
 } from "./machine.js";
 import type { WithNewFields } from "./new-fields.js";
-import { dataKindOf } from "./plain-data.js";
+import { dataKindOf, isIrregular } from "./plain-data.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 import { undoLog } from "./undo/undo-log.js";
@@ -123,7 +123,8 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
     isAtomic: atomic,
     undoLog,
     initial,
-    openStore: ({ notice, slicer }) => new PlainStore(initial(), subject, slicer, notice && new HeapMonitor(notice)),
+    openStore: ({ notice, slicer }) =>
+      new PlainStore(initial(), subject, slicer, notice && new HeapMonitor(notice, atomic)),
   };
   plainOpeners.add(machine.openStore);
   if (definition.migrate === undefined) return machine;
@@ -160,16 +161,24 @@ class PlainStore<State> implements StateStore<State> {
   ) {}
 
   /** Streams the state. Commands wait only while it is encoded, not while it is written. Heartbeats continue. */
-  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+  async *snapshot(resume: () => void, mustBeRegular = false): AsyncGenerator<Uint8Array> {
     const { state, subject, slicer } = this;
-    const shared = await slicer.finish(checkState(state, subject));
+    let objects = 0;
+    const hint = ". A command must take that value out of the state";
+    const shared = await slicer.finish(checkState(state, subject, { hint, onObject: () => objects++ }));
+    if (mustBeRegular && [...shared].some(isIrregular)) {
+      throw new Error(
+        `the state of ${subject} has a Buffer, or an array with a hole or an extra property, which the snapshots of ` +
+          "earlier releases cannot hold: upgrade metalraft on all members",
+      );
+    }
     const frames: Uint8Array[] = [];
     for (const frame of encodeState(state, shared)) {
       frames.push(frame);
       if (!slicer.hasTime()) await slicer.next();
     }
     const bytes = frames.reduce((sum, { length }) => sum + length, 0);
-    if (this.heap !== undefined) await slicer.finish(this.heap.check(state, shared, bytes));
+    if (this.heap !== undefined) await slicer.finish(this.heap.check(state, shared, bytes, objects));
     resume();
     yield* joinFrames(frames);
   }

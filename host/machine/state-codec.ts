@@ -4,6 +4,9 @@
  *
  *   frame       u32 length, then CBOR: [id of a container, item, item, ...]
  *   reference   a tag on [id, kind], or on [id, kind, value] for a Date or Uint8Array
+ *   irregular   another tag on [id, bytes] for a Buffer, or on [id] for an array with holes or extra properties. The
+ *               items of that array are its keys and values, and last "length" and its length. Only members with
+ *               cluster version 8 can read this tag
  *
  * Small containers are inline. A container that is large or shared is a reference, and later frames add its items. Container 0 is an array
  * with the state as its only item.
@@ -14,10 +17,12 @@ import { FieldWriter } from "../base/bytes.js";
 import type { ByteReader } from "./byte-stream.js";
 import { BasicEncoder } from "./cbor/encoder.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
-import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
+import { type DataKind, dataKindOf, isIrregular, itemsOf, walk } from "./plain-data.js";
+import { rawOf } from "./undo/guard.js";
 
 /** The private CBOR tag of a reference to a container. */
 const TAG_REFERENCE = 0x4d52_0002;
+const TAG_IRREGULAR = 0x4d52_0003;
 /** The most items that one frame adds to a container. It is even, so that a key and its value stay together. */
 const ITEMS_PER_FRAME = 64;
 /** The most items of inline containers in one frame. This also bounds the depth of the recursion. */
@@ -30,28 +35,47 @@ const DICTIONARY = KINDS.length;
 const SMALL_FRAME_BYTES = 32 << 10;
 const PLAIN = encodeOptions(TYPE_ENCODERS);
 
+interface CheckOptions {
+  /** A sentence to append to an error. */
+  readonly hint?: string;
+  /** Called once for each object. */
+  readonly onObject?: () => void;
+}
+
 /**
  * Checks in steps that a state is plain data.
- * @returns the objects that occur more than once
+ * @returns the objects that cannot be inline: those that occur more than once, and the irregular ones
  * @throws {DataError}
  */
-export function* checkState(state: unknown, subject: string): Generator<undefined, Set<object>> {
+export function* checkState(
+  state: unknown,
+  subject: string,
+  { hint = "", onObject }: CheckOptions = {},
+): Generator<undefined, Set<object>> {
   const shared = new Set<object>();
+  let hasIrregular = false;
+  const onIrregular = (object: object) => {
+    hasIrregular = true;
+    shared.add(object);
+  };
   let newest = new Set<object>();
   const full: Set<object>[] = [];
   const enter = (object: object) => {
+    // The undo log leaves a view in an array's extra property. Its copy would be another object than that of the state.
+    if (hasIrregular && rawOf(object) !== object) return "an object of the state that an array's extra property shares";
     const { size } = newest;
     if ((full.length > 0 && full.some((objects) => objects.has(object))) || newest.add(object).size === size) {
       shared.add(object);
       return false;
     }
+    onObject?.();
     if (newest.size === OBJECTS_PER_SET) {
       full.push(newest);
       newest = new Set();
     }
     return true;
   };
-  yield* walk(state, { subject, root: "state", isState: true, enter });
+  yield* walk(state, { subject, root: "state", hint, enter, onIrregular });
   return shared;
 }
 
@@ -81,14 +105,18 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>): Gener
     if (known !== undefined) return tagged(TAG_REFERENCE, [known]);
     const id = containers.push(object) - 1;
     if (isShared) sharedIds.set(object, id);
+    if (isShared && isIrregular(object)) return tagged(TAG_IRREGULAR, kind === "Array" ? [id] : [id, object], PLAIN);
     const code = isDictionary ? DICTIONARY : KINDS.indexOf(kind);
     return tagged(TAG_REFERENCE, kind === "Date" || kind === "Uint8Array" ? [id, code, object] : [id, code], PLAIN);
   };
   for (const kind of KINDS) encoders[kind] = encodeObject;
   const options = encodeOptions(encoders);
   for (const [id, container] of containers.entries()) {
-    const kind = dataKindOf(container) as DataKind;
-    const items = itemsOf(container, kind);
+    const isKeyed = Array.isArray(container) && shared.has(container) && isIrregular(container);
+    // The length comes last, because the engine may take memory for each hole of an array that is still empty.
+    const items = isKeyed
+      ? [...itemsOf(container, "Object"), "length", container.length]
+      : itemsOf(container, dataKindOf(container) as DataKind);
     for (let at = 0; at < items.length; at += ITEMS_PER_FRAME) {
       room = INLINE_ITEMS;
       frame = [id, ...items.slice(at, at + ITEMS_PER_FRAME)];
@@ -112,10 +140,17 @@ export async function decodeState(reader: ByteReader, pause: () => Promise<void>
     containers[id] ??= value ?? emptyOf(code);
     return containers[id];
   };
-  const options = { tags: { ...TAG_DECODERS, [TAG_REFERENCE]: resolve } };
+  const irregular = new Set<number>();
+  const resolveIrregular = (decode: () => unknown) => {
+    const [id, bytes] = decode() as [number, Uint8Array?];
+    irregular.add(id);
+    containers[id] = bytes === undefined ? [] : Buffer.from(bytes);
+    return containers[id];
+  };
+  const options = { tags: { ...TAG_DECODERS, [TAG_REFERENCE]: resolve, [TAG_IRREGULAR]: resolveIrregular } };
   while (!(await reader.isAtEnd())) {
     const [id, ...items]: [number, ...unknown[]] = cbor.decode(await reader.value(), options);
-    fill(containers[id] as object, items);
+    fill(containers[id] as object, items, irregular.has(id));
     await pause();
   }
   return root[0];
@@ -135,8 +170,8 @@ function emptyOf(code: number): object {
   return kind === "Array" ? [] : {};
 }
 
-function fill(container: object, items: readonly unknown[]): void {
-  if (Array.isArray(container)) container.push(...items);
+function fill(container: object, items: readonly unknown[], isKeyed: boolean): void {
+  if (Array.isArray(container) && !isKeyed) container.push(...items);
   // biome-ignore lint/plugin: this module has created the container.
   else if (container instanceof Set) for (const item of items) container.add(item);
   else {
@@ -144,6 +179,7 @@ function fill(container: object, items: readonly unknown[]): void {
       const [key, value] = [items[at], items[at + 1]];
       // biome-ignore lint/plugin: this module has created the container.
       if (container instanceof Map) container.set(key, value);
+      else if (isKeyed && key === "length") Reflect.set(container, key, value);
       // An assignment to __proto__ would change the prototype.
       else
         Object.defineProperty(container, key as string, {

@@ -176,7 +176,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const context = { ...member, machine, store, interpreter, queue, notices, phases, peers, standing };
     this.node = node;
     this.#context = context;
-    this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
+    this.#lone = new LoneStart(context, parts);
 
     const keyLimiter = new KeyLimiter(node, interpreter, notices);
     const forwarding = new Forwarding(node, runtime, keyLimiter, electionTimeout / 2, () => this.#guards.stampTime());
@@ -381,7 +381,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onUnusable: (digest, error) => this.#guards.bundles?.reportUnusable(digest, error),
       mayLackCode: (version) => this.#lone.isAlone || version < (parts.record.facts.copiedVersion ?? 0),
       acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
-      onActivated: (before, index) => this.#guards.activated(before, index),
+      onActivated: (before, index) => {
+        this.#lone.activated(before.version, index);
+        this.#guards.activated(before, index);
+      },
       onClusterVersion: (version) => parts.onClusterVersion?.(version),
       onRaised: (index) => this.#guards.raised(index),
       onLoaded: (stateVersion) => {
@@ -469,6 +472,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         withholdsState: () => this.#guards.withholdsState,
         decisions: decisionsIn(this.#parts.record),
         parts: () => store.comparedParts,
+        failures: () => this.#context.interpreter.failures,
         rule: () => this.#guards.verdicts.rule,
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,

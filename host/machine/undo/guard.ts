@@ -52,7 +52,9 @@ export const current: {
   run: Run | undefined;
   /** Set while code runs that gets the state itself: a migration, or a handler of a machine that is not atomic. */
   isBypassing: boolean;
-} = { run: undefined, isBypassing: false };
+  /** The number of views that the latest handler has frozen. */
+  frozen: number;
+} = { run: undefined, isBypassing: false, frozen: 0 };
 
 /** The key under which a proxy gives its guard. */
 export const GUARD = Symbol("guard");

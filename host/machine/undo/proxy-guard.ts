@@ -7,7 +7,7 @@
  */
 
 import { copyOf } from "./copies.js";
-import { type Edits, Guard, Link, notPlainError } from "./guard.js";
+import { current, type Edits, Guard, Link, notPlainError } from "./guard.js";
 
 export type Key = string | symbol;
 
@@ -141,6 +141,7 @@ export abstract class ProxyGuard<Raw extends object, Kind extends Edits>
     for (const key of this.ownKeys()) setField(shell, key, this.get(shell, key));
     Object.setPrototypeOf(shell, this.getPrototypeOf());
     this.isLocked = true;
+    current.frozen++;
   }
 }
 

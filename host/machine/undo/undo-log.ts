@@ -39,6 +39,8 @@ export interface UndoLog {
   read<Result>(state: unknown, reader: (state: unknown) => Result, onUndone?: () => void): Result;
   /** Runs code that has the state itself, and may change it. */
   bypass<Result>(call: () => Result): Result;
+  /** The number of views that the latest handler has frozen. That lasts only for the call, so each call pays again. */
+  countFrozen(): number;
 }
 
 setGuardFactory((raw): Guard | undefined => {
@@ -49,7 +51,7 @@ setGuardFactory((raw): Guard | undefined => {
   return kind === undefined ? undefined : new LeafGuard(raw as Date | Uint8Array);
 });
 
-export const undoLog: UndoLog = { change, read, bypass };
+export const undoLog: UndoLog = { change, read, bypass, countFrozen: () => current.frozen };
 
 function change<Value>(state: unknown, command: Handler, accept: (result: unknown) => Value): Change<Value> {
   return withRun((run) => {
@@ -112,6 +114,7 @@ function withRun<Result>(call: (run: Run) => Result): Result {
     globalThis.structuredClone = cloneViews;
   }
   current.run = run;
+  current.frozen = 0;
   current.isBypassing = false;
   try {
     return call(run);

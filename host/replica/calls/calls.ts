@@ -62,14 +62,15 @@ export class Calls implements CallListeners {
   constructor(options: CallsOptions) {
     const { interpreter, keys, machine, maxPending, monitor, runtime, timeout } = options;
     const limits = new CallLimits(runtime, timeout, maxPending);
-    const hasViews = () => interpreter.versions.isAtomic && interpreter.versions.machine.undoLog !== undefined;
-    const handlers = new HandlerMonitor({ ...options, hasViews });
-    const submitter = new Submitter({ ...options, versions: interpreter.versions, limits });
+    const { versions } = interpreter;
+    const undoLog = () => (versions.isAtomic ? versions.machine.undoLog : undefined);
+    const handlers = new HandlerMonitor({ ...options, undoLog });
+    const submitter = new Submitter({ ...options, versions, limits });
     const queryRunner = new QueryRunner({
       ...options,
       limits,
       handlers,
-      hasPrevious: interpreter.versions.hasEarlierCode,
+      hasPrevious: versions.hasEarlierCode,
     });
     const validation = new Validation({ machine, limits, handlers, stalls: options.stalls });
     this.#options = options;

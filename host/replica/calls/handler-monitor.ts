@@ -3,11 +3,14 @@
 import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { hasEngineMessage } from "../../machine/engine-errors.js";
 import { DataError } from "../../machine/plain-data.js";
+import type { UndoLog } from "../../machine/undo/undo-log.js";
 import type { KnownNotice, Notices } from "../notices.js";
 import { checkSender } from "../state/running-command.js";
 
 const MAX_TEXT_LENGTH = 500;
 const MAX_FRAMES = 10;
+/** Freezing this many views takes milliseconds, where a small command takes microseconds. */
+const MANY_FROZEN = 1000;
 
 export type HandlerKind = "command" | "query" | "due" | "schema";
 
@@ -15,8 +18,8 @@ export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
   readonly electionTimeout: number;
   readonly notices: Notices;
-  /** Whether handlers get views of the state, which are slower to read than the state itself. */
-  hasViews(): boolean;
+  /** The undo log, if handlers get views of the state. Those are slower than the state itself. */
+  undoLog(): Pick<UndoLog, "countFrozen"> | undefined;
   /** Called with every error of a command or a query. */
   onThrow?(error: unknown): void;
 }
@@ -28,16 +31,22 @@ export class HandlerMonitor {
     return this.options.runtime.now();
   }
 
-  /** Reports a handler that has blocked the member for too long. `ms` is the time until it returned. */
+  /** Reports a handler that has just blocked the member for too long, or for much longer than it had to. */
   took(kind: HandlerKind, name: string, ms: number): void {
     const { electionTimeout } = this.options;
-    if (ms <= electionTimeout) return;
+    const undoLog = kind === "schema" ? undefined : this.options.undoLog();
+    const frozen = undoLog?.countFrozen() ?? 0;
+    if (ms <= electionTimeout && frozen < MANY_FROZEN) return;
     const subject = subjectOf(kind, name);
     this.#report("slow-call", subject, () => {
-      const effect = `longer than the election timeout of ${electionTimeout} ms`;
+      const blocked = `${subject} blocked this member for ${Math.round(ms)} ms`;
+      if (frozen >= MANY_FROZEN) {
+        const hint = "with Immer or Redux Toolkit, call Immer's setAutoFreeze(false), or else set atomic: false";
+        return `${blocked}, and froze ${frozen} objects of the state, which lasts only for one call: ${hint}`;
+      }
       const hint = "do less in one call, or raise capacity.electionTimeout";
-      const scans = kind !== "schema" && this.options.hasViews() ? ". Scans are faster with atomic: false" : "";
-      return `${subject} blocked this member for ${Math.round(ms)} ms, ${effect}: ${hint}${scans}`;
+      const scans = undoLog === undefined ? "" : ". Scans are faster with atomic: false";
+      return `${blocked}, longer than the election timeout of ${electionTimeout} ms: ${hint}${scans}`;
     });
   }
 

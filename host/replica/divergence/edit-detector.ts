@@ -220,7 +220,7 @@ export class EditDetector implements PeerSubscriber {
       return `${cause} ${CURE}. Give all members the same platform and program, and ${RESYNC_HINT}`;
     }
     const causes = [
-      "a command reads the clock or randomness, perhaps through a package",
+      "a command, initial() or a migration reads the clock or randomness, perhaps through a package",
       interpreter.versions.bundle === undefined
         ? "the members' programs or environment variables differ"
         : "it reads an environment variable, or a package outside the bundle, that differs between the members",

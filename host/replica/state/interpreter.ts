@@ -32,6 +32,7 @@ import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry, randomK
 import { type Execution, execute, executeInMemory, executeIsolated, skipped, transact } from "./execution.js";
 import { decodeOutcome, encodeResponse, type KeptResponse, type Outcome } from "./outcome.js";
 import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
+import { RecentFailures } from "./recent-failures.js";
 import { type ReplicaSession, ReplicaSessions } from "./replica-sessions.js";
 import type { ResponseFiles } from "./response-files.js";
 import { type SkipRule, SkipRules } from "./skip-rules.js";
@@ -195,6 +196,7 @@ export class Interpreter {
   readonly skips: Skips;
   readonly rules: SkipRules;
   readonly responses: ResponseFiles | undefined;
+  readonly failures = new RecentFailures(() => this.resumedAt);
   /**
    * The index up to which this program cannot compute the state from the log. That state came from a durable store, a
    * snapshot, a peer or a database that is older than the cluster, or has passed over an activation that all members
@@ -700,7 +702,6 @@ export class Interpreter {
     const handlers = this.calls?.handlers;
     let runs = 0;
     let begun = 0;
-    let blockedMs = 0;
     const run = (view: unknown) => {
       // A store may run the command again, and the first run may have changed its input.
       const own = runs++ === 0 ? input : decodeData(entry.body);
@@ -710,8 +711,7 @@ export class Interpreter {
         const context = contextOf(entry, index, origin.time, pin);
         return this.versions.runPinned(pin, () => handler.call(machine.commands, view, own, context));
       } finally {
-        blockedMs = (handlers?.now() ?? 0) - begun;
-        handlers?.took("command", name, blockedMs);
+        if (durability !== undefined) handlers?.took("command", name, handlers.now() - begun);
       }
     };
     this.changedAt = index;
@@ -721,6 +721,9 @@ export class Interpreter {
     if (durability === undefined) {
       this.#expectUnrequested(entry, index);
       const execution = executeInMemory(name, watched, state, this.versions);
+      // This includes the checksum of the writes, which can take longer than the handler.
+      const blockedMs = (handlers?.now() ?? 0) - begun;
+      handlers?.took("command", name, blockedMs);
       this.#noteIfSlow(entry, index, blockedMs);
       return this.#complete(entry, index, keep, execution);
     }
@@ -772,6 +775,7 @@ export class Interpreter {
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
     this.calls?.watches.applied(entry, response);
+    if (own !== undefined && checksum !== SKIPPED) this.failures.add(index);
     // An earlier run has reported the errors that a replay meets.
     if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
       this.calls?.handlers.threw("command", entry.name, own.error);

@@ -49,8 +49,8 @@ export class ChangedOutcomeError extends Error {
         "the command is not deterministic. Start the earlier program once and stop it cleanly with replica.stop(), " +
         "or give the edited machine a higher version and the earlier one as previous. " +
         (isInWrites
-          ? "Only its writes to the state differ, as when it stores the time or a random value, or keeps objects of " +
-            "the state in an index outside it. Such a program starts with atomic: false. "
+          ? "Only its writes to the state differ, as when it, initial() or migrate() stores the time or a random value, " +
+            "or the program keeps objects of the state in an index outside it. Such a program starts with atomic: false. "
           : "") +
         `To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory, or give the option ` +
         "development",

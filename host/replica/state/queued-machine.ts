@@ -14,6 +14,7 @@ import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
 import type { MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
 import { Batches, type QueuedEntry } from "./batches.js";
+import { ClusterVersion } from "./cluster-version.js";
 import { isActivation } from "./entry.js";
 import type { Interpreter } from "./interpreter.js";
 
@@ -192,7 +193,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const head = interpreter.snapshotHead();
     this.#snapshots++;
     try {
-      const pieces = store.snapshot(resume);
+      const pieces = store.snapshot(resume, interpreter.versions.clusterVersion < ClusterVersion.IRREGULAR_VALUES);
       // The head waits for the first piece, so that commands do not wait for the head's way to the disk or to a peer.
       // It is a generator, and so is empty from then on.
       for await (const piece of pieces) {
@@ -212,6 +213,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** The state as bytes that members compare. See `RaftNodeOptions.comparedState`. */
   comparedState(): AsyncIterableIterator<Uint8Array> {
     return this.#stream((resume) => this.#readComparedState(resume));
+  }
+
+  /** Has SQLite's store look for damage, as it does after a comparison. Commands continue, and `onReadError` reports. */
+  async checkStore(): Promise<void> {
+    const { store } = this.#options;
+    if (store.durability?.isolation === undefined) return;
+    const nothing = { method: "", read: () => [] };
+    for await (const _ of this.#stream((resume) => store.comparedState?.(resume, nothing) ?? []));
   }
 
   /** Reads the state for a comparison. If it throws, the member takes no part in this comparison. */

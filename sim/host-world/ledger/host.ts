@@ -27,6 +27,7 @@ import {
   digestOf,
   durableLedger,
   emptyLedger,
+  hasLostHole,
   type Ledger,
   type LedgerCode,
   type LedgerFile,
@@ -161,9 +162,10 @@ export class LedgerHost extends ReplicaHost {
     return this.formerOracle ?? this.world.oracle;
   }
 
-  /** The newest cluster version of the earlier release. Mostly, the next one makes this ledger's commands atomic. */
+  /** The newest cluster version of the earlier release. Often, the next one makes this ledger's commands atomic. */
   get earlierVersion(): number {
     const { replicas, seed } = this.world.settings;
+    if (seed % 5 === 0) return ClusterVersion.EXACT;
     return replicas.isDurable || seed % 3 === 0 ? ClusterVersion.BUNDLES : ClusterVersion.PINNED;
   }
 
@@ -243,6 +245,7 @@ export class LedgerHost extends ReplicaHost {
           if (this.isEmptied) world.violate("lost data", `member ${id} has lost its data, and takes part again`);
           oracle.applied(this, command, see(command.index, state), this.replica?.version ?? 0);
           this.#checkPin(command, state);
+          if (hasLostHole(state)) world.violate("pins", `member ${id} has lost a hole or a Buffer of its state`);
         },
       },
     };

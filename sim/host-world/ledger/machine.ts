@@ -35,6 +35,13 @@ export interface Ledger {
 export interface PlainLedger extends Ledger {
   /** The index that {@link REFUSE} writes before it throws. It stays only below `ClusterVersion.EXACT`. */
   refusedAt: number;
+  /** A hole and a Buffer, whose loss no comparison would notice. An earlier release takes no snapshot of them. */
+  seats?: Uint8Array[];
+}
+
+export function hasLostHole(ledger: unknown): boolean {
+  const { seats } = ledger as PlainLedger;
+  return seats !== undefined && (0 in seats || !Buffer.isBuffer(seats[1]));
 }
 
 /** A span of indexes in which a member computes another state than the others. */
@@ -218,7 +225,8 @@ export function plainLedger(program: LedgerProgram): Machine {
     queries: wrecking(queries),
     due: wrecking(due),
   };
-  const initial = (): Ledger => ({ ...emptyLedger(program.version), ...fields });
+  const seats = () => !program.startsEarlier && { seats: Object.assign([], { 1: Buffer.of(1) }) };
+  const initial = (): Ledger => ({ ...emptyLedger(program.version), ...fields, ...seats() });
   return defineMachine({ ...definition, ...careless, initial }) as Machine;
 }
 

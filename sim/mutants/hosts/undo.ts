@@ -32,9 +32,9 @@ const IN_REPLICAS: readonly Row[] = [
   ["result-undone-before-the-switch", "Below the cluster version EXACT, such a command keeps its rows.",
     EXECUTION, "isAtomic && rules.undoesBadResults", "isAtomic"],
   ["replay-ignores-writes", "A replay that writes something else is refused.",
-    EXECUTION, "rules.isMigratedEarly ? undefined : change.checksum", "undefined"],
+    EXECUTION, "code.isMigratedEarly ? undefined : change.checksum", "undefined"],
   ["early-migration-differs", "The writes to a state that was migrated early are not compared.",
-    EXECUTION, "rules.isMigratedEarly ? undefined :", ""],
+    EXECUTION, "code.isMigratedEarly ? undefined :", ""],
   ["opting-out-differs", "Members can switch atomic off one by one.",
     JOURNAL, "(one & WRITES) === 0 || (other & WRITES) === 0", "false"],
   ["migration-is-guarded", "A migration may change a collection that commands have used.",
@@ -99,13 +99,25 @@ const IN_CHECKSUMS: readonly Row[] = [
   ["checksum-without-budget", "Hashing a written value takes bounded work.",
     CHECKSUM, "object.length <= limit ? object :", "object.length >= 0 ? object :"],
   ["checksum-trusts-old-keys", "A dictionary's checksum does not depend on how large it once was.",
-    CHECKSUM, "Object.hasOwn(object, key) && ", "key && "],
+    CHECKSUM, "!Object.hasOwn(object, known[at] as string)", "at < 0"],
 ];
 
 // biome-ignore format: a table
 const IN_LONG_SERIES: readonly Row[] = [
   ["shares-a-moved-step", "An assignment shares no step from before its array's items have moved.",
     ARRAY, "start + count < array.length", "start < 0"],
+];
+
+// biome-ignore format: a table
+const IN_SNAPSHOTS: readonly Row[] = [
+  ["snapshot-fills-holes", "A snapshot keeps holes and Buffers.",
+    "host/machine/state-codec.ts", "hasIrregular = true;\n    shared.add(object);", "hasIrregular = object !== undefined;"],
+];
+
+// biome-ignore format: a table
+const IN_UPGRADES: readonly Row[] = [
+  ["snapshot-outruns-the-members", "A snapshot has irregular values only once all members can read them.",
+    "host/replica/state/queued-machine.ts", "< ClusterVersion.IRREGULAR_VALUES", "< ClusterVersion.EXACT"],
 ];
 
 const caughtBy = (rows: readonly Row[], tests: string, more?: Partial<HostMutant>): HostMutant[] =>
@@ -119,10 +131,13 @@ const caughtBy = (rows: readonly Row[], tests: string, more?: Partial<HostMutant
     ...more,
   }));
 const ATOMIC = "tests/host/replica/state/atomic.test.ts";
+const IRREGULAR = "tests/host/replica/state/irregular-values.test.ts";
 
 export const UNDO_MUTANTS: readonly HostMutant[] = [
   ...caughtBy(IN_WORLDS, ATOMIC, { replicas: true }),
   ...caughtBy(IN_REPLICAS, ATOMIC),
+  ...caughtBy(IN_SNAPSHOTS, IRREGULAR, { replicas: true }),
+  ...caughtBy(IN_UPGRADES, IRREGULAR),
   ...caughtBy(IN_PROGRAMS, "tests/host/machine/undo/differential.test.ts"),
   ...caughtBy(IN_CORNERS, "tests/host/machine/undo/undo-log.test.ts"),
   ...caughtBy(IN_LONG_SERIES, "tests/host/machine/undo/array-edits.test.ts"),

@@ -49,6 +49,20 @@ test("embedding.md: commands that share code", async () => {
   expect(await new Reader().run(head, snippet("embedding", "const reward"), rest)).toBe("10 11");
 });
 
+test("embedding.md: a sorted list and a heap", async () => {
+  const head = 'import { defineMachine, startReplica } from "metalraft";';
+  const rest = `
+    const add = ({ bids, jobs }, value) => {
+      insertSorted(bids, { cents: value });
+      pushToHeap(jobs, { due: value });
+      return bids.map(({ cents }) => cents) + " " + jobs.map(({ due }) => due);
+    };
+    const replica = await startReplica(defineMachine({ name: "a", initial: () => ({ bids: [], jobs: [] }), commands: { add } }));
+    console.log((await Promise.all([5, 9, 3, 7, 1].map((value) => replica.commands.add(value)))).at(-1));
+    await replica.stop();`;
+  expect(await new Reader().run(head, snippet("embedding", "pushToHeap"), rest)).toBe("9,7,5,3,1 1,3,5,9,7");
+});
+
 test("embedding.md: the leader's work", async () => {
   const before = `
     import { setInterval } from "node:timers/promises";

@@ -11,10 +11,15 @@ const many = <T>(length: number, make: (at: number) => T) => Array.from({ length
 const TEXT = "x".repeat(1000);
 
 /** The notices of a replica with a limit of 1 MiB, which takes two snapshots of this state. */
-async function noticesOf(value: unknown): Promise<string[]> {
+async function noticesOf(value: unknown, atomic = false): Promise<string[]> {
   vi.stubEnv("NODE_OPTIONS", "--max-old-space-size=1");
   const cluster = new VirtualCluster(1);
-  const machine = defineMachine({ name: "large", initial: () => ({ value }), commands: { touch: () => undefined } });
+  const machine = defineMachine({
+    name: "large",
+    atomic,
+    initial: () => ({ value }),
+    commands: { touch: () => undefined },
+  });
   const replica = await cluster.start(machine, 1);
   for (const _ of [1, 2]) {
     await cluster.settle(replica.commands.touch());
@@ -31,11 +36,23 @@ it.each([
   expect(await noticesOf(value)).toEqual([expect.stringMatching(/run out of memory.*--max-old-space-size=3,/)]);
 });
 
+const SMALL_OBJECTS: [string, unknown][] = [
+  ["rows", many(3500, (id) => ({ id }))],
+  ["pairs", many(3500, () => [0, 1])],
+  ["small Sets", many(1000, () => new Set())],
+  ["rows in a sparse array", Object.assign([], { 1e9: many(3500, (id) => ({ id })) })],
+];
+
+it.each(SMALL_OBJECTS)("the warning counts the views of %s", async (_, value) => {
+  expect(await noticesOf(value, true)).toEqual([expect.stringMatching(/a scan .* run out of memory.*atomic: false/)]);
+});
+
 it.each([
+  ...SMALL_OBJECTS,
   ["a state that fits", many(400, () => TEXT)],
   ["one object in many places", Array(20_000).fill({ text: TEXT })],
   ["bytes, which lie outside the heap", new Uint8Array(2 << 20)],
-])("a replica does not warn of %s", async (_, value) => {
+])("a replica without views does not warn of %s", async (_, value) => {
   expect(await noticesOf(value)).toEqual([]);
 });
 

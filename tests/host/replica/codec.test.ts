@@ -135,6 +135,20 @@ describe("a state", () => {
     ]).not.toContain(false);
   });
 
+  it("keeps any holes, extra properties and Buffers, which the equality of states overlooks", async () => {
+    const keys = fc.oneof(fc.nat(200), fc.nat(2 ** 32 - 2), fc.constantFrom("total", "__proto__", "-1"));
+    const value = fc.oneof(data, fc.uint8Array().map(Buffer.from));
+    const fields = fc.array(fc.tuple(keys, value), { maxLength: 80 });
+    const property = fc.asyncProperty(fc.nat(2000), fields, async (length, entries) => {
+      const list: unknown[] = new Array(length);
+      Object.defineProperties(list, Object.getOwnPropertyDescriptors(Object.fromEntries(entries)));
+      const copy = await copyState({ list, inner: [[list]] }, 4096);
+      deepStrictEqual([copy.list.length, Object.entries(copy.list)], [list.length, Object.entries(list)]);
+      expect(copy.inner[0]?.[0]).toBe(copy.list);
+    });
+    await fc.assert(property, { seed: 1, numRuns: 60 });
+  });
+
   it("may be wide and deep", async () => {
     const entries = Array.from({ length: 3000 }, (_, at) => [`k${at}`, { at }] as const);
     const wide = {
@@ -154,10 +168,11 @@ describe("a state", () => {
   });
 
   it.each([
-    [{ data: Buffer.alloc(1) }, "state.data is a Buffer"],
+    [{ data: new (class Buffer extends Uint8Array {})(1) }, "state.data is a Buffer of a package"],
+    [Object.defineProperty([], "total", { get: () => 1, enumerable: true }), "getter or setter for total"],
     [Object.defineProperty({}, "total", { get: () => 1, enumerable: true }), "getter or setter for total"],
     [{ [Symbol()]: 1 }, "symbol as a key"],
-    [{ found: /b/.exec("abc") }, "state.found is an Array with the extra property index"],
+    [{ seats: Object.assign([], { 2: Symbol() }) }, 'state.seats["2"] is a symbol'],
     [{ jobs: Object.assign(new Map(), { next: 1 }) }, "state.jobs is a Map with the extra property next"],
   ])("%o is refused, because its copy would behave differently", (state, message) => {
     expect(() => check(state)).toThrow(message);
@@ -192,7 +207,7 @@ describe("a state", () => {
     const [replica] = await cluster.startAll(hoard);
     await cluster.settle(replica.commands.spoil());
     await expect(cluster.settle(replica.node.snapshot())).rejects.toThrow(
-      'machine "hoard": state.items[0] is a function',
+      /machine "hoard": state.items\[0\] is a function.* A command must take that value out/,
     );
     expect(await cluster.settle(replica.commands.grow(1))).toBe(2);
   });

@@ -4,7 +4,7 @@ import { createReadStream, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
-import { defineDurableMachine, sqliteStore } from "../../../../host/index.js";
+import { defineDurableMachine, sqliteStore, startReplica } from "../../../../host/index.js";
 import { checkIndexes, checkStructure } from "../../../../host/machine/sqlite/integrity.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
@@ -139,6 +139,32 @@ describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
       for await (const _ of store[method]?.(() => undefined) ?? []);
     };
     await expect(read()).rejects.toThrow("missing from index names");
+  });
+
+  it("follows each start of a lone replica, which has no comparisons, and runs no digest", async () => {
+    const [data, kinds, digest] = [temporaryDirectory(), [] as string[], vi.fn(() => [])];
+    const migrations = [`${SCHEMAS[0]}; ${ROWS}`];
+    const machine = defineDurableMachine({
+      name: "users",
+      ...sqliteStore(openDatabase),
+      migrations,
+      digest,
+      commands: { idle() {} },
+    });
+    async function start() {
+      const replica = await startReplica(machine, {
+        data,
+        onNotice: ({ kind }) => void kinds.push(kind),
+      });
+      onTestFinished(() => replica.stop());
+      return replica;
+    }
+    const first = await start();
+    await first.commands.idle().finally(() => first.stop());
+    damage(join(data, "machine/state.db"));
+    await start();
+    await expect.poll(() => kinds, { timeout: 30_000 }).toEqual(["damage-found"]);
+    expect(digest).not.toHaveBeenCalled();
   });
 
   it("rebuilds those of a snapshot, which all members may have", async () => {

@@ -241,3 +241,43 @@ it("below cluster version 7, a command still sends another, with a notice", asyn
   expect(await cluster.settle(Promise.resolve(replica.commands["inner"]?.()))).toBe(2);
   expect(cluster.notices).toEqual([expect.stringContaining('command "outer" has a bug: it sends the command "inner"')]);
 });
+
+it("a command counts as slow if the checksum of its writes is", async () => {
+  const cluster = new VirtualCluster(1);
+  let late = 0;
+  // The checksum reads this value once the handler has returned.
+  const slowToHash = new Proxy(
+    { id: 1 },
+    {
+      get(row, key) {
+        if (key === "id") late++;
+        return Reflect.get(row, key);
+      },
+    },
+  );
+  const machine = defineMachine({
+    name: "rows",
+    initial: () => [] as unknown[],
+    commands: { add: (rows) => rows.push(slowToHash) },
+  });
+  const runtime = { ...cluster.runtime, now: () => cluster.runtime.now() + 300 * late };
+  await cluster.settle((await cluster.start(machine, 1, { runtime })).commands.add());
+  expect(cluster.notices).toEqual([expect.stringMatching(/^command "add" blocked this member for \d+ ms, longer/)]);
+});
+
+it("a handler that freezes many objects hears of Immer's setting, however quick it is", async () => {
+  const cluster = new VirtualCluster(1);
+  const freeze = (rows: object[], count: number) => void rows.slice(0, count).map(Object.freeze);
+  const machine = defineMachine({
+    name: "rows",
+    initial: () => Array.from({ length: 2000 }, (): object => ({})),
+    commands: { few: freeze, many: freeze },
+    queries: { all: freeze },
+  });
+  const { commands, queries } = await cluster.start(machine, 1);
+  for (const call of [commands.few, commands.few]) await cluster.settle(call(900));
+  for (const call of [commands.many, commands.many, queries.all]) await cluster.settle(call(2000));
+  await cluster.settle(commands.few(1));
+  const notice = (subject: string) => expect.stringMatching(`^${subject} .* froze 2000 objects .*setAutoFreeze`);
+  expect(cluster.notices).toEqual([notice('command "many"'), notice('query "all"')]);
+});
