@@ -1,5 +1,6 @@
 /** The rules for one state, and its copies. */
 
+import { deserialize, serialize } from "node:v8";
 import { describeError, reasonOf } from "../../../host/base/fs-errors.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import { checkState } from "../../../host/machine/state-codec.js";
@@ -49,7 +50,8 @@ export function noteChangeBeforeThrow(
 /** A deep copy of a state; undefined if it cannot be copied. Another check reports that it is not plain data. */
 export function copyState(state: unknown): unknown {
   try {
-    return structuredClone(state);
+    // Unlike `structuredClone`, this keeps a Buffer.
+    return deserialize(serialize(state));
   } catch {
     return undefined;
   }

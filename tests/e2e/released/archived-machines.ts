@@ -157,3 +157,18 @@ export const lottery = defineDurableMachine({
 function rowsOf(db: Database, selection: string): unknown[][] {
   return db.prepare(`SELECT ${selection}`).all().map(Object.values);
 }
+
+/** 3.0.0 acknowledged a seat beyond the end, and took no snapshot afterwards. */
+export const hall = defineMachine({
+  name: "hall",
+  initial: () => ({ seats: [] as unknown[], guests: new Map<string, { seat: number }>() }),
+  commands: {
+    book({ guests, seats }, { name, seat }: { name: string; seat: number }) {
+      const isBeyond = seat > seats.length;
+      seats[seat] = isBeyond ? Buffer.from(name) : name;
+      if (guests.has(name)) throw new Error(`${name} has a seat`);
+      return guests.set(name, { seat }).size;
+    },
+  },
+  queries: { all: ({ seats }) => Object.entries(seats).map(([seat, name]) => `${seat} ${name}`) },
+});

@@ -15,7 +15,7 @@ import {
 import { loadBundle } from "../../../host/machine/bundle/load.js";
 import { BETTER_SQLITE, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { Archive } from "./archive.js";
-import { desk, jobs, lottery, notes, offices, shelf, store } from "./archived-machines.js";
+import { desk, hall, jobs, lottery, notes, offices, shelf, store } from "./archived-machines.js";
 
 const outcomeOf = (call: Promise<unknown> | undefined) =>
   call?.then(
@@ -265,4 +265,17 @@ describe("2.0.0", () => {
       });
     },
   );
+});
+
+it.each(["hall", "hall.backup"])("3.0.0: %s keeps its seats, and can be backed up with holes", async (part) => {
+  const archive = new Archive("3.0.0");
+  const seats = archive.expected<string[]>(part);
+  const replicas = await archive.start(hall, part);
+  await expectResult(replicas, "all", seats);
+  await replicas[0]?.commands["book"]?.({ name: "kim", seat: 20 });
+  // The snapshot waits for the cluster version to rise.
+  await expect.poll(() => replicas[0]?.backup(archive.path("new.backup")), { timeout: 30_000 }).toBeDefined();
+  await Promise.all(replicas.map((replica) => replica.stop()));
+  rmSync(archive.path("restored"), { recursive: true, force: true });
+  await expectResult(await archive.start(hall, "new.backup"), "all", [...seats, "20 kim"]);
 });
