@@ -9,10 +9,14 @@ import { grantLease, renewLease, revokeLease } from "./leases.js";
 /** A lease is renewed after this part of its time. If that fails for as long again, it counts as lost. The rest of the
  * time is left to end whatever relies on the lease. */
 const PART = 1 / 3;
+/** With only this part of its time left, a lease is overdue: its holder should have given it up, but has stalled. */
+const OVERDUE_PART = 1 / 4;
+export const STALLED = "this process could not renew it in time";
 
 export class HeldLease {
   /** Resolves with the reason when the lease is lost, or may soon be. */
   readonly lost: Promise<string>;
+  onRenewed: () => void = () => undefined;
   /**
    * The lease lasts at least until then, by `performance.now()`: counted from the request, so the cluster ends it
    * later.
@@ -45,7 +49,12 @@ export class HeldLease {
 
   /** The ms for which the lease lasts at least. */
   get left(): number {
-    return Math.max(0, this.#until - performance.now());
+    return this.#released.signal.aborted ? 0 : Math.max(0, this.#until - performance.now());
+  }
+
+  /** The ms until the lease is overdue. No renewal counts after that, because others may have acted on it. */
+  get untilOverdue(): number {
+    return this.left - this.ttl * OVERDUE_PART;
   }
 
   /**
@@ -65,7 +74,7 @@ export class HeldLease {
       await sleep(EVENT_LOOP, Math.max(0, this.left - (this.ttl - part)), signal);
       if (signal.aborted) return "it was released";
       const within = this.left - part;
-      if (within <= 0) return "this process could not renew it in time";
+      if (within <= 0) return STALLED;
       const problem = await this.#renew(within);
       if (problem !== undefined) return problem;
     }
@@ -83,7 +92,9 @@ export class HeldLease {
     const late = sleep(EVENT_LOOP, within, signal).then(() => "no node has renewed it in time");
     const problem = await Promise.race([renewed, late]);
     ended.abort();
-    if (problem === undefined) this.#until = askedAt + this.ttl;
-    return problem;
+    if (problem !== undefined || this.untilOverdue <= 0) return problem ?? STALLED;
+    this.#until = askedAt + this.ttl;
+    this.onRenewed();
+    return undefined;
   }
 }

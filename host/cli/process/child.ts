@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { isatty } from "node:tty";
 import { codeOf } from "../../base/fs-errors.js";
 import { endJob, Job } from "./job.js";
-import { startGuard } from "./job-guard.js";
+import { type Deadlines, startGuard } from "./job-guard.js";
 import { tell, UsageError } from "./output.js";
 
 /** The signals that ask a program to end. SIGHUP is not among them, because it may also ask for a reload. */
@@ -18,8 +18,6 @@ const KEYS: readonly string[] = ["SIGINT", "SIGQUIT"];
 const SIGNALLED = 128;
 /** The longest wait before an interrupted job gets SIGTERM. Docker kills this process after ten seconds. */
 const CLEANUP_MS = 5000;
-/** The ms between two reports to the guard. */
-const REPORT_MS = 500;
 
 /** The exit status that a shell reports for a program that a signal ended. */
 export function statusOf(signal: NodeJS.Signals): number {
@@ -34,6 +32,8 @@ export interface Child {
   readonly ended: Promise<number>;
   /** Signals the program's whole job. */
   kill(signal: "SIGTERM" | "SIGKILL"): void;
+  /** Must be called when the job's deadlines have moved. */
+  extend(): void;
 }
 
 export interface ProgramOptions {
@@ -43,13 +43,15 @@ export interface ProgramOptions {
   readonly mark: string;
   /** The ms after which the processes that an interrupted program has left behind get SIGKILL. */
   readonly grace: number;
-  /** Returns the ms after which the job must get SIGKILL if this process is killed now. */
-  readonly timeLeft: () => number;
+  /** Returns the ms after which the guard ends the job if this process fails now. A missed deadline must stay missed. */
+  readonly timeLeft: () => Deadlines;
 }
 
 export function runProgram(program: string, args: readonly string[], options: ProgramOptions): Child {
   const { env, grace, mark, timeLeft } = options;
-  const root = () => (child.exitCode === null && child.signalCode === null ? child.pid : undefined);
+  const isOverdue = () => timeLeft().terminate <= 0;
+  let child: ChildProcess | undefined;
+  const root = () => (child?.exitCode === null && child.signalCode === null ? child.pid : undefined);
   const job = new Job(root, `${mark}=${env[mark]}`);
   let isInterrupted = false;
   const passOn = (signal: NodeJS.Signals) => {
@@ -58,22 +60,25 @@ export function runProgram(program: string, args: readonly string[], options: Pr
     isInterrupted ||= STOPS.includes(signal);
     // Any of these signals may kill the program, and some of its processes can only be found while it is their parent.
     job.scan();
-    if (!isKey) child.kill(signal);
+    if (isKey) signalGroup(root(), signal);
+    else child?.kill(signal);
   };
   // The listeners come first, or a signal just after the start would end only this process, and leave the job running.
   for (const signal of SIGNALS) process.on(signal, passOn);
-  const stopGuarding = process.platform === "win32" ? undefined : guard(job, timeLeft, grace / 2);
+  const guard = process.platform === "win32" ? undefined : startGuard(job, timeLeft);
   const stop = () => {
     for (const signal of SIGNALS) process.off(signal, passOn);
-    stopGuarding?.();
+    guard?.dismiss();
   };
-  let child: ChildProcess;
   try {
+    if (isOverdue()) throw new UsageError(`the lock was lost before ${program} could start: try again`, "lock lost");
     child = spawn(program, args, { stdio: "inherit", env: { ...process.env, ...env } });
   } catch (error) {
     stop();
     throw error;
   }
+  // The program may drop the mark at once, as `env -i` does.
+  guard?.report();
   const ended = new Promise<number>((resolve, reject) => {
     child.on("error", (error) => {
       // The program has started, so a signal has failed, as it does for another user's process. The program runs on.
@@ -83,7 +88,8 @@ export function runProgram(program: string, args: readonly string[], options: Pr
       reject(new UsageError(`cannot run ${program}: ${reason}`, isMissing ? "no program" : "failed"));
     });
     child.once("exit", (code, signal) => {
-      isInterrupted ||= signal !== null;
+      // A script may trap the guard's SIGTERM, and exit as if it were done.
+      isInterrupted ||= signal !== null || isOverdue();
       resolve(signal === null ? (code ?? 1) : statusOf(signal));
     });
   }).then(async (status) => {
@@ -95,26 +101,20 @@ export function runProgram(program: string, args: readonly string[], options: Pr
   const kill: Child["kill"] = (signal) => {
     isInterrupted = true;
     if (signal === "SIGKILL") job.kill();
-    else job.terminate();
+    // An overdue job gets its SIGTERM from the guard.
+    else if (guard === undefined || !isOverdue()) {
+      guard?.report(true);
+      job.terminate();
+    }
   };
-  return { ended, kill };
+  return { ended, kill, extend: () => guard?.report() };
 }
 
-/**
- * Keeps a guard informed about a job. That also finds the steps without the job's mark while they have a parent.
- * @returns a function that dismisses the guard
- */
-function guard(job: Job, timeLeft: () => number, maxWait: number): () => void {
-  const { dismiss, report } = startGuard();
-  const send = (known: readonly string[]) =>
-    report({ mark: job.mark, known, deadline: Date.now() + timeLeft(), maxWait });
-  send([]);
-  let timer = setTimeout(function follow() {
-    send(job.follow());
-    timer = setTimeout(follow, REPORT_MS);
-  });
-  return () => {
-    clearTimeout(timer);
-    dismiss();
-  };
+/** Signals the process group that a program has made for itself, as `timeout` does. The terminal's signals miss it. */
+function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {
+  try {
+    if (leader !== undefined) process.kill(-leader, signal);
+  } catch {
+    // The program is still in our group.
+  }
 }

@@ -17,10 +17,15 @@ const MAX_KILL_ROUNDS = 100;
 const POLL_MS = 100;
 /** The number of checks after which the wait is reported. */
 const QUIET_POLLS = 10;
+/** Even listing the pids takes about 2 µs each, so a job is followed less often on a computer with many processes. */
+const PAUSE_MS_PER_PROCESS = 0.6;
 
 export class Job {
   /** The identities of the processes that were found so far. They stay part of the job when their parent ends. */
   #known: ReadonlySet<string>;
+  /** The pids that the latest listing had outside the job. A process never becomes a descendant after its start. */
+  #others: ReadonlySet<number> = new Set();
+  #listedAt = 0;
   readonly #terminated = new Set<number>();
 
   /**
@@ -40,23 +45,34 @@ export class Job {
 
   /** Returns the pids of the job's running processes, and remembers those processes. */
   scan(): Set<number> {
-    return this.#find((entry) => entry.environment().includes(this.mark));
+    return this.#find((entry) => entry.environment().includes(this.mark), new Set());
   }
 
-  /** A cheaper {@link scan}, which looks for no unknown orphans. Returns the identities of the processes. */
+  /**
+   * A cheaper {@link scan}, which reads only the job's processes and new ones, and looks for no unknown orphans.
+   * Returns the identities of the job's processes.
+   */
   follow(): string[] {
-    this.#find(() => false);
+    const isDue = performance.now() - this.#listedAt >= this.#others.size * PAUSE_MS_PER_PROCESS;
+    if (isDue || this.#known.size === 0) this.#find(() => false, this.#others);
     return [...this.#known];
   }
 
-  #find(isMarked: (entry: ProcessEntry) => boolean): Set<number> {
-    const all = this.list();
+  #find(isMarked: (entry: ProcessEntry) => boolean, skipped: ReadonlySet<number>): Set<number> {
+    const others = new Set<number>();
+    const all = this.list(process.platform, (pid) => {
+      if (skipped.has(pid)) others.add(pid);
+      return skipped.has(pid);
+    });
     const found = all.filter((each) => this.#known.has(each.identity) || isMarked(each));
     const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
     // The loop also visits the pids that it adds.
     for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
     // A failed listing must not make the job forget its processes.
     if (all.length > 0) this.#known = new Set(all.filter(({ pid }) => pids.has(pid)).map(({ identity }) => identity));
+    for (const { pid } of all) if (!pids.has(pid)) others.add(pid);
+    this.#others = others;
+    this.#listedAt = performance.now();
     return pids;
   }
 
@@ -97,6 +113,6 @@ export async function endJob(job: Job, terminateAfter: number, killAfter: number
     // Only once, because a cleanup may start further processes.
     else if (waited >= terminateAfter && !isTerminated) job.terminate();
     isTerminated = waited >= terminateAfter;
-    await sleep(POLL_MS);
+    await sleep(waited < killAfter ? Math.min(POLL_MS, killAfter - waited) : POLL_MS);
   }
 }

@@ -12,11 +12,16 @@ export interface ProcessEntry {
   environment(): string;
 }
 
-/** Lists the processes, without zombies. The list is empty on Windows. */
-export function listProcesses(platform = process.platform): ProcessEntry[] {
+/**
+ * Lists the processes, without zombies. The list is empty on Windows.
+ * @param skips says which processes to leave out of /proc, where reading each one takes time
+ */
+export function listProcesses(platform = process.platform, skips = (_pid: number) => false): ProcessEntry[] {
   // /proc may be missing, or show the pids of another namespace.
   if (platform === "linux" && existsSync(`/proc/self/task/${process.pid}`))
-    return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? fromProc(name) : []));
+    return readdirSync("/proc")
+      .filter((name) => Number(name) > 0 && !skips(Number(name)))
+      .flatMap(fromProc);
   if (platform === "linux" || platform === "win32") return [];
   const args = ["axeww", "-o", "pid=,ppid=,stat=,lstart=,command="];
   const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });

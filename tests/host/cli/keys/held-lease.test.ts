@@ -61,6 +61,48 @@ test.each([
   expect(await failure).toContain("the lock job was lost");
 });
 
+/** A client whose requests all succeed. `onRenewal` runs before a renewal's response. */
+function healthyClient(ttl: number, onRenewal: () => void = () => undefined): ClusterClient {
+  let requests = 0;
+  const transport: NodeTransport = async () => {
+    if (requests++ > 0) onRenewal();
+    return Object.assign(Readable.from([Buffer.from(`{"id":"7","ttl":${ttl}}`)]), { statusCode: 200 });
+  };
+  return new ClusterClient([{ host: "node", port: 1 }], transport, { timeout: 60_000 });
+}
+
+test("a lease announces each renewal, and has no time left once its release has begun", async () => {
+  const lease = await HeldLease.grant(healthyClient(12), 12);
+  const announced: number[][] = [];
+  lease.onRenewed = () => announced.push([lease.left, lease.untilOverdue]);
+  await vi.advanceTimersByTimeAsync(4500);
+  await vi.waitUntil(() => announced.length > 0, { interval: 1 });
+  expect(announced).toEqual([[expect.closeTo(12_000, -3.1), expect.closeTo(9000, -3.1)]]);
+  const released = lease.release();
+  expect(lease.left).toBe(0);
+  await released;
+});
+
+test("a renewal does not count if the process stalls until its lease is overdue", async () => {
+  const { now } = performance;
+  let stall = 0;
+  const spy = vi.spyOn(performance, "now").mockImplementation(() => now.call(performance) + stall);
+  onTestFinished(() => spy.mockRestore());
+  const client = healthyClient(12, () => (stall = 5001));
+  const lease = await HeldLease.grant(client, 12);
+  lease.onRenewed = vi.fn();
+  await vi.advanceTimersByTimeAsync(4000);
+  expect(await lease.lost).toBe("this process could not renew it in time");
+  expect(lease.onRenewed).not.toHaveBeenCalled();
+});
+
+test("a command's status does not count if its guard may have ended it", async () => {
+  const lease = await HeldLease.grant(cutOffClient(12, "silent"), 12);
+  const spy = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 9001);
+  onTestFinished(() => spy.mockRestore());
+  await expect(supervise("job", lease, { ended: Promise.resolve(0), kill() {} })).rejects.toThrow("was lost");
+});
+
 test("lease keep-alive says when its lease may have expired, and keeps trying", async () => {
   const askedAt = performance.now();
   const onRenewed = vi.fn(async () => true);
