@@ -7,7 +7,11 @@ const RESTRICTED = [
     runsOn: ["linux"],
     files: ["tests/firmware/**", "tests/e2e/boards/**", "tests/host/kv/firmware.long.test.ts"],
   },
-  { reason: "they find processes in /proc", runsOn: ["linux"], files: ["tests/e2e/cli/cluster-command.test.ts"] },
+  {
+    reason: "they find processes in /proc",
+    runsOn: ["linux"],
+    files: ["tests/e2e/cli/cluster-command.test.ts", "tests/e2e/cli/lock/**"],
+  },
   {
     reason: "they need POSIX signals, a shell, file modes or symbolic links",
     runsOn: ["linux", "darwin"],
