@@ -17,6 +17,16 @@ export function hasComment(line: string): boolean {
   return (beginsLikeComment(line) && /\s/.test(line)) || /\s(#|;|\/[/*])/.test(line);
 }
 
+/** Matches a line that has only signs, of which the first can begin a comment, a rule or a box. */
+const FRAME_LIKE = /^[-#;/%*=_+~<({"':|\u2500-\u259f][^\p{L}\p{N}]*$/u;
+/** Matches the other first lines of comments: those of XML, C, scripts, Ruby, batch files, Fortran and reST. */
+const OPENER = /^(<!--|\/\*.*\*\/$|#!\/|=begin$|@?REM(\s|$)|!$|\.\.$)/;
+
+/** Whether a line opens a comment, as `#` or `#-----#` does. Unlike a password, a frame has few different signs, or a run. */
+export function opensComment(line: string): boolean {
+  return OPENER.test(line) || (FRAME_LIKE.test(line) && (new Set(line).size <= 3 || /(.)\1{4}/u.test(line)));
+}
+
 /** Whether a line begins with `#`, `;`, or two signs. A random secret may do so too. */
 export function beginsLikeComment(line: string): boolean {
   return /^([#;]|[^\p{L}\p{N}]{2})/u.test(line);

@@ -28,6 +28,44 @@ test("a comment before a password is refused, but a password may look like one",
   expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe("# s3cret");
 });
 
+/** The password in a file with this text. */
+async function passwordIn(text: string): Promise<string | undefined> {
+  const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
+  writeFileSync(file, text);
+  return (await loginOf({ user: "ann", passwordFile: file }))?.password;
+}
+
+test.each([
+  ...["#\n# Managed\n#", "//\n// Managed\n//", "/*\n *\n * Managed\n *\n */", "%\n% Managed\n%"],
+  ...["<!--\n -\n - Managed\n -\n-->", ";\n; Managed\n;", "--\n-- Managed\n--", "!\n! Managed\n!"],
+  ...["\r\n  # \r\n  # Managed\r\n  #\r", "#", "---", "########\n# Managed\n########", "#-=-=-=-#\n# Managed"],
+  ...["+-------+\n| Managed |\n+-------+", "╔═══╗\n║ Managed ║\n╚═══╝", "/*=======+\nManaged\n*/"],
+  ...['"""\nManaged\n"""', "{#\nManaged\n#}", "<#\nManaged\n#>", "(*\nManaged\n*)", "--[[\nManaged\n]]"],
+  ...["=begin\nManaged\n=end", "REM Managed", "/*Managed*/", "<!--Managed-->", "#!/bin/sh"],
+])("the comment %j before a password is refused", async (comment) => {
+  await expect(passwordIn(`${comment}\ns3cret\n`)).rejects.toThrow("begins with a comment");
+});
+
+test.each([
+  "!@#$%^&*()",
+  "#$%&*+-/",
+  "//*-+_=?",
+  "!!!???",
+  "$$$$$$$$",
+  "31415926",
+  "#s3cret",
+  "--s3cret",
+  "REMEMBER",
+  "🔑🔑🔑",
+])("%j is a password, also with further lines after it", async (password) => {
+  for (const rest of ["", "\n", "\nnotes\n", "\n#\n# Managed\n#\n"])
+    expect(await passwordIn(password + rest)).toBe(password);
+});
+
+test("a frame without a line after it is a password", async () => {
+  expect(await passwordIn("########\n")).toBe("########");
+});
+
 test("quotes around a password are dropped with a warning, which says how to keep them", async () => {
   const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
