@@ -113,6 +113,7 @@ export class SnapshotReader implements SnapshotSink {
     }
     this.#revision = reader.u64();
     this.#space.compacted = reader.u64();
+    this.#space.retained = this.#space.compacted;
     const clusterVersion = format >= AUTH_FORMAT ? reader.u32() : 1;
     if (format >= AUTH_FORMAT) this.#space.authStore = readAuthStore(reader);
     if (format >= IDENTITY_FORMAT) this.#space.identity = BigInt.asUintN(64, reader.i64());

@@ -36,9 +36,10 @@ export class Compactor {
     const space = this.#options.space();
     this.#revisions.push(space.revision);
     const earlier = this.#revisions.length > TICKS_WHEN_FULL ? this.#revisions.shift() : undefined;
-    if (this.#isProposing || !leads()) return;
     const revision = isFull() ? (earlier ?? 0) : this.#surplusOf(space);
-    if (revision <= space.compacted) return;
+    // The history from before an import counts as compacted already, so each node frees it by itself.
+    space.release(isFull() ? space.compacted : revision);
+    if (this.#isProposing || !leads() || revision <= space.compacted) return;
     this.#isProposing = true;
     try {
       await propose({ kind: "compact", revision });

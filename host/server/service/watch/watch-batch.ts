@@ -34,7 +34,7 @@ export class Batch {
   readonly #begin: Pick<Watch, "from" | "taken">;
   #next: Pick<Watch, "from" | "taken" | "position">;
   #space: KeySpace | undefined;
-  #compacted = 0;
+  #retained = 0;
   #bytes = 0;
   #last = 0;
 
@@ -79,7 +79,7 @@ export class Batch {
       this.source.markSynced(watch);
     }
     this.#space = space;
-    this.#compacted = space.compacted;
+    this.#retained = space.retained;
     this.#next = { from: watch.from, taken: watch.taken, position: end };
     return isAtEnd || isComplete;
   }
@@ -104,9 +104,7 @@ export class Batch {
   /** Whether a watch would read exactly this batch next, and so can share it. */
   suits({ from, group, taken, filters }: Watch, space: KeySpace): boolean {
     const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;
-    return (
-      isThere && space.compacted === this.#compacted && group === this.watch.group && filters === this.watch.filters
-    );
+    return isThere && space.retained === this.#retained && group === this.watch.group && filters === this.watch.filters;
   }
 
   /** Advances a watch past this batch, as if it had read the events itself. */
@@ -134,7 +132,7 @@ export class Batch {
     const isDeletion = log.version(address) === 0;
     if (isDeletion ? request.noDelete : request.noPut) return;
     // The state before the compacted revision cannot be read. Kubernetes takes a missing previous value as the sign to list again.
-    const previous = request.prevKv === true && revision > space.compacted ? space.history.before(address) : 0;
+    const previous = request.prevKv === true && revision > space.retained ? space.history.before(address) : 0;
     this.events.push(this.source.event(space, address, previous));
     this.#bytes += log.dataBytes(address) + (previous === 0 ? 0 : log.dataBytes(previous));
     this.#last = revision;

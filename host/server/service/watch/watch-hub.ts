@@ -48,8 +48,8 @@ export class WatchHub implements EventSource {
   #change = 0;
   #revisionAt: Position | undefined;
   #pin: ReturnType<KeySpace["history"]["pin"]> | undefined;
-  /** The compacted revision that the watches were last checked against, and the watches still to check. */
-  #compacted = 0;
+  /** The retained revision that the watches were last checked against, and the watches still to check. */
+  #retained = 0;
   #unchecked: Iterator<Watch, undefined> | undefined;
   #isDue = false;
   /** Watches that have to learn that a snapshot replaced the keys. */
@@ -167,7 +167,7 @@ export class WatchHub implements EventSource {
     const space = this.#options.space();
     const { history } = space;
     this.#seen = space.revision;
-    this.#compacted = space.compacted;
+    this.#retained = space.retained;
     this.#position = history.position(history.revision + 1);
     this.#pin = history.pin(history.revision);
   }
@@ -231,10 +231,10 @@ export class WatchHub implements EventSource {
    * Releases the positions of watches that a compaction has overtaken. Such a watch ends when its client reads, but the
    * client may never do that, and the position would keep all later changes in memory.
    */
-  #releaseCompacted({ compacted }: KeySpace): void {
+  #releaseCompacted({ retained }: KeySpace): void {
     if (this.#unchecked === undefined) {
-      if (compacted <= this.#compacted) return;
-      this.#compacted = compacted;
+      if (retained <= this.#retained) return;
+      this.#retained = retained;
       this.#unchecked = this.#watches();
     }
     for (let left = CHECKS_PER_STEP; left > 0; left--) {
@@ -243,9 +243,9 @@ export class WatchHub implements EventSource {
         this.#unchecked = undefined;
         break;
       }
-      if (watch.from < compacted) watch.position = undefined;
+      if (watch.from < retained) watch.position = undefined;
     }
-    if (this.#unchecked !== undefined || compacted > this.#compacted) this.#scheduleScan(this.#options.next);
+    if (this.#unchecked !== undefined || retained > this.#retained) this.#scheduleScan(this.#options.next);
   }
 
   *#watches(): Generator<Watch, undefined> {

@@ -26,6 +26,8 @@ const WATCHES_PER_STEP = 50;
 const MAX_ALIKE = 256;
 /** The id in a message for all watches. */
 const ALL = -1;
+/** The revision of a watch that is canceled as compacted when it is first read. */
+const BEFORE_ALL_HISTORY = -1;
 /** Bytes of memory for a watch without its keys, for a control message, and for an event without its key and values. */
 const WATCH_BYTES = 400;
 const CONTROL_BYTES = 200;
@@ -231,7 +233,9 @@ export class KeyWatchStream implements WatchStream {
       return;
     }
     const { startRevision = 0 } = request;
-    const from = startRevision > 0 ? startRevision : space().revision + 1;
+    const start = startRevision > 0 ? startRevision : space().revision + 1;
+    // Retained history is not for a new watch: after an import, its revision may be that of another cluster.
+    const from = start < space().compacted ? BEFORE_ALL_HISTORY : start;
     const watch = new Watch(id, request, from, this.#markUnsynced);
     this.#watches.set(id, watch);
     watch.permit = permit;
@@ -353,8 +357,8 @@ export class KeyWatchStream implements WatchStream {
   #readFor(watch: Watch): WatchMessage | undefined {
     const { header, hub } = this.#options;
     const space = this.#options.space();
-    const { compacted, revision } = space;
-    if (watch.from < compacted) {
+    const { compacted, retained, revision } = space;
+    if (watch.from < retained) {
       // Events that were read before the compaction are dropped, too: clients take the header's revision, or that of
       // the last event, as the end of what they have seen.
       this.#drop(watch);

@@ -103,6 +103,37 @@ test("an event at the compacted revision has no previous value, and a later one 
   expect(await stream.next()).toMatchObject({ events: [{ prevKv: undefined }, { prevKv: { version: 2 } }] });
 });
 
+test("open watches get their unsent events across a raised revision, and a new watch from before it gets none", async () => {
+  const { put, store } = openStore();
+  const request = { ...prefix("a/"), prevKv: true, startRevision: (await put("a/0")) + 1 };
+  const [woken, unread] = [store.watch(), store.watch()];
+  woken.create(request);
+  woken.requestProgress();
+  expect(await read(woken, 2)).toEqual(["0 created", "-1 progress"]);
+  unread.create(request);
+  const before = await put("a/0");
+  const raised = (await store.raiseRevision(0)).header.revision;
+  const after = await put("a/0");
+  unread.create(request);
+  expect(await read(unread, 2)).toEqual(["0 created", "1 created"]);
+  const events = [before, after].map((modRevision, at) => ({ kv: { modRevision }, prevKv: { version: at + 1 } }));
+  for (const stream of [woken, unread]) expect(await stream.next()).toMatchObject({ kind: "events", id: 0, events });
+  expect(await unread.next()).toMatchObject({ kind: "canceled", id: 1, compactRevision: raised });
+  await expect(store.range({ ...prefix("a/"), revision: before })).rejects.toThrow("no longer stored");
+});
+
+test("a compaction after a raised revision ends a watch that is still before it", async () => {
+  const { put, store } = openStore();
+  const stream = store.watch();
+  stream.create(prefix("a/"));
+  await put("a/0");
+  await store.raiseRevision(0);
+  const compactRevision = await put("b");
+  await store.compact(compactRevision, { physical: true });
+  await stream.next();
+  expect(await stream.next()).toMatchObject({ kind: "canceled", compactRevision });
+});
+
 test("a negative start revision is canceled, and the stream goes on", async () => {
   const stream = openStore().store.watch();
   stream.create({ key: Buffer.from("a"), startRevision: -1 });
