@@ -1,17 +1,21 @@
 /** The library in other runtimes than the Node that runs these tests. */
 
 import { spawn } from "node:child_process";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { type ClientRequest, get as getPlainly, Agent as PlainAgent } from "node:http";
 import { Agent, get } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "node:tls";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { chromiumPath } from "../../host/tools/pictures/chromium.mjs";
 import { RUNTIMES } from "../../host/tools/testing/runtimes.mjs";
+import { issue } from "../../host/transport/tls/certificate.js";
 import { TestAuthority } from "../host/transport/certificates.js";
 import { exhaustiveTest } from "../support/extent.js";
 import { ROOT } from "../support/processes/example.js";
@@ -101,6 +105,31 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     const agents = [authority, stranger].map((signer) => new Agent(signer.unchecked(1, authority).current.options));
     const ask = (agent: Agent) => statusOf(get(`${url}/v1/members`, { agent }));
     for (let i = 0; i < 3; i++) expect(await Promise.all(agents.map(ask))).toEqual([200, 401]);
+  });
+
+  it.each(["TLSv1.3", "TLSv1.2"] as const)("lets a client of %s show its renewed certificate", async (maxVersion) => {
+    const authority = new TestAuthority();
+    const url = await serve(authority.directory);
+    const ca = readFileSync(authority.files(1).ca);
+    const caKey = createPrivateKey(readFileSync(join(authority.directory, "ca-key.pem")));
+    const lasting = (seconds: number) =>
+      issue(new X509Certificate(ca), caKey, { name: "root", days: seconds / 86_400 });
+    const old = lasting(5);
+    let own = old;
+    let session: Buffer | undefined;
+    // As TLS demands, the client forgets its session after a fatal error.
+    const createConnection = () =>
+      connect(Number(new URL(url).port), "127.0.0.1", { ca, cert: own.certificate, key: own.key, maxVersion, session })
+        .on("session", (next) => (session = next))
+        .on("error", () => (session = undefined));
+    const ask = () => statusOf(get(`${url}/v1/members`, { createConnection }));
+    await ask();
+    expect(session).toBeDefined();
+    own = lasting(3600);
+    await sleep(Date.parse(new X509Certificate(old.certificate).validTo) + 1000 - Date.now());
+    // Deno cannot decline a session, and so ends the first connection that resumes it.
+    expect(await (name === "Deno" ? ask().catch(ask) : ask())).toBe(200);
+    expect(await ask()).toBe(200);
   });
 });
 

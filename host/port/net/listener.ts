@@ -14,7 +14,7 @@ import { errorResponse, sendResponse } from "../../http/response.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { type Protocol, sniff } from "../../transport/sniff.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
-import { closeAtExpiry, isTrustedPeer } from "../../transport/tls/trust.js";
+import { closeAtExpiry } from "../../transport/tls/trust.js";
 import { SYSTEM_RUNTIME } from "../runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
 import { Http1Server } from "./http1/server.js";
@@ -89,6 +89,7 @@ export class ClientListener {
       if (error === undefined) options.onRequest(request, response);
       else {
         onRefused(error.error);
+        if (error.error === "no certificate" && this.#acceptor?.endSession(request.socket as TLSSocket)) return;
         sendResponse(request, response, errorResponse(error), true).catch(onError);
       }
     };
@@ -196,12 +197,12 @@ export class ClientListener {
       // Clients that offer both get more responses a second with HTTP/2: one connection carries all (R23).
       protocols: ["h2", "http/1.1"],
       timeoutMs: this.#timeouts.headers,
-      onSecure: (secure: TLSSocket, accepted) => {
+      onSecure: (secure, accepted, expiry) => {
         this.#handshakes.delete(accepted);
         secure.disableRenegotiation();
         this.#limiter.replace(accepted, secure);
         this.#serve(secure, secure.alpnProtocol === "h2" ? "http/2" : "http/1.1");
-        if (isTrustedPeer(secure)) closeAtExpiry(secure);
+        if (expiry !== undefined) closeAtExpiry(secure, expiry);
       },
       // An alert has told the client why.
       onFailure: () => undefined,

@@ -1,11 +1,23 @@
-/** The server side of TLS: handshakes on connections that a listener has accepted. */
+/**
+ * The server side of TLS: handshakes on connections that a listener has accepted.
+ *
+ * A resumed session keeps the certificate of its first handshake, and can be resumed again and again. So a session must
+ * end once its certificate is of no use, or the client could never show a renewed one.
+ */
 
+import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureVersion, type Server, type TLSSocket } from "node:tls";
 import { BUN_HINT, runsBefore, warnOfRuntime } from "../../base/old-runtimes.js";
 import { formatAddress } from "../address.js";
 import type { CredentialSource, LoadedCredentials } from "./credentials.js";
-import { checkResumption } from "./trust.js";
+import { checkResumption, expiryOfPeer, isTrustedPeer, peerCertificateOf } from "./trust.js";
+
+const IS_DENO = "Deno" in globalThis;
+const TICKET_KEY_BYTES = 48;
+/** The fatal alert `certificate_expired`. It is not encrypted, so a client may report a bad record, which is fatal too. */
+const FATAL_ALERT = Buffer.of(21, 3, 3, 0, 2, 2, 45);
+const ignore = () => undefined;
 
 export interface AcceptorOptions {
   readonly credentials: CredentialSource;
@@ -15,8 +27,8 @@ export interface AcceptorOptions {
   readonly protocols?: readonly string[];
   /** The time limit for a handshake, in ms. */
   readonly timeoutMs: number;
-  /** Called after a handshake. The caller has to check whether the other side's certificate is trusted. */
-  readonly onSecure: (secure: TLSSocket, accepted: Socket) => void;
+  /** Called after a handshake, also with an untrusted peer. Only a trusted one has an `expiry`, in ms since 1970. */
+  readonly onSecure: (secure: TLSSocket, accepted: Socket, expiry: number | undefined) => void;
   /** Called when a handshake has failed, and the connection has ended. */
   readonly onFailure: (origin: string, error: Error) => void;
 }
@@ -25,8 +37,10 @@ export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
   #used: LoadedCredentials;
-  /** The connections whose handshake is in progress, by remote address. */
+  /** The open connections, by remote address. */
   readonly #accepted = new Map<string, Socket>();
+  /** When the first of the sessions under the current ticket keys must end, in ms since 1970. */
+  #ticketsExpire = Number.POSITIVE_INFINITY;
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
@@ -44,11 +58,14 @@ export class Acceptor {
     // It stays the same when the file changes, or good clients that go on resuming would be locked out.
     const authority = String(this.#used.options.ca);
     this.#server.on("secureConnection", (secure) => {
-      if ("Deno" in globalThis) checkResumption(secure, authority);
+      if (IS_DENO) checkResumption(secure, authority);
+      const expiry = isTrustedPeer(secure) ? expiryOfPeer(secure) : undefined;
+      this.#ticketsExpire = Math.min(this.#ticketsExpire, expiry ?? Number.POSITIVE_INFINITY);
       const accepted = this.#accepted.get(originOf(secure));
       // A connection that was reset has no origin any more.
       if (accepted === undefined) secure.destroy();
-      else options.onSecure(secure, accepted);
+      else if (expiry === undefined && needsNewSession(secure) && this.endSession(secure)) secure.on("error", ignore);
+      else options.onSecure(secure, accepted, expiry);
     });
     this.#server.on("tlsClientError", (error, secure) => {
       options.onFailure(originOf(secure), error);
@@ -61,11 +78,33 @@ export class Acceptor {
     const { current } = credentials;
     if (current !== this.#used) this.#server.setSecureContext({ ...current.options, minVersion });
     this.#used = current;
+    if (Date.now() >= this.#ticketsExpire) {
+      this.#server.setTicketKeys(randomBytes(TICKET_KEY_BYTES));
+      this.#ticketsExpire = Number.POSITIVE_INFINITY;
+    }
     const origin = originOf(socket);
     this.#accepted.set(origin, socket);
     socket.once("close", () => this.#accepted.delete(origin));
     this.#server.emit("connection", socket);
   }
+
+  /**
+   * Makes a client's next handshake a full one. New ticket keys do that, for all clients. Deno ignores them, so there a
+   * resumed connection ends with a fatal error, after which a client must forget its session (RFC 5246, 7.2.2).
+   * @returns whether this has ended the connection
+   */
+  endSession(secure: TLSSocket): boolean {
+    this.#ticketsExpire = 0;
+    if (!IS_DENO || !secure.isSessionReused()) return false;
+    this.#accepted.get(originOf(secure))?.end(FATAL_ALERT, () => secure.destroy());
+    return true;
+  }
+}
+
+/** Whether an untrusted client has a certificate to replace. On Deno, one with a foreign certificate may stay anonymous. */
+function needsNewSession(secure: TLSSocket): boolean {
+  const validTo = peerCertificateOf(secure).valid_to;
+  return validTo !== undefined && (!IS_DENO || Date.parse(validTo) < Date.now());
 }
 
 export function originOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {

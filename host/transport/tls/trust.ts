@@ -56,8 +56,7 @@ export function isTrustedPeer(socket: TLSSocket): boolean {
  * Ends a trusted peer's connection when its certificate expires, or one that vouches for it. Refusing only its requests
  * would leave its watches open, and keep it from showing a renewed certificate.
  */
-export function closeAtExpiry(socket: TLSSocket): void {
-  const end = expiryOfPeer(socket);
+export function closeAtExpiry(socket: TLSSocket, end: number): void {
   let timer: NodeJS.Timeout | undefined;
   const check = () => {
     const left = end - Date.now();
@@ -69,7 +68,7 @@ export function closeAtExpiry(socket: TLSSocket): void {
 }
 
 /** The first end in a trusted peer's chain, in ms since 1970. An issuer that has ended was not needed to verify it. */
-function expiryOfPeer(socket: TLSSocket): number {
+export function expiryOfPeer(socket: TLSSocket): number {
   const own = socket.getPeerCertificate(true);
   // A root is its own issuer. The loop also visits the certificates that it adds.
   const chain = new Set<DetailedPeerCertificate>([own]);

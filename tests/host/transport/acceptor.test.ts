@@ -3,8 +3,9 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { connect as connectTls } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { text } from "node:stream/consumers";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptor } from "../../../host/transport/tls/acceptor.js";
 import { TestAuthority } from "./certificates.js";
 
@@ -31,4 +32,26 @@ test("a connection that is reset at the end of its handshake is closed", async (
   client.on("error", () => undefined);
   socket.resetAndDestroy();
   await expect.poll(() => accepted.destroyed).toBe(true);
+});
+
+test("a peer resumes its session until its certificate expires", async () => {
+  const authority = new TestAuthority();
+  const acceptor = new Acceptor({
+    credentials: authority.credentials(1),
+    minVersion: "TLSv1.3",
+    timeoutMs: 300_000,
+    onSecure: (secure) => secure.end(secure.isSessionReused() ? "resumed" : "full"),
+    onFailure: () => undefined,
+  });
+  const server = createServer((socket) => acceptor.accept(socket));
+  await once(server.listen(0, HOST), "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const options: ConnectionOptions = { host: HOST, port, secureContext: authority.credentials(2).current.context };
+  const shakeHands = () => text(connectTls(options).on("session", (session) => Object.assign(options, { session })));
+  expect([await shakeHands(), await shakeHands()]).toEqual(["full", "resumed"]);
+  const later = Date.now() + 2 * 86_400_000;
+  vi.spyOn(Date, "now").mockReturnValue(later);
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(await shakeHands()).toBe("full");
 });

@@ -7,7 +7,7 @@ import { request } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectPlainly } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
 import { sendResponse, textResponse } from "../../../../host/http/response.js";
 import { destroySoon } from "../../../../host/port/net/http2/destroy.js";
@@ -65,7 +65,7 @@ test("tells a client without a certificate what is missing, and lets it look whe
  * Connects and asks several times, each time resuming the session of the time before.
  * @returns the responses, as they begin
  */
-async function askAgain(options: ConnectionOptions, times: readonly (() => void)[]): Promise<string[]> {
+async function askAgain(options: ConnectionOptions, times: readonly (() => unknown)[]): Promise<string[]> {
   let session: Buffer | undefined;
   const responses: string[] = [];
   for (const prepare of times) {
@@ -84,21 +84,51 @@ async function askAgain(options: ConnectionOptions, times: readonly (() => void)
   return responses;
 }
 
-test.each(["TLSv1.3", "TLSv1.2"] as const)("a session that is resumed proves nothing new: %s", async (maxVersion) => {
-  const own = authority();
-  const port = await startSecure(own);
-  const { ca, cert, key } = own.files("client");
-  const stranger = { port, maxVersion, ca: readFileSync(ca) };
+describe.each(["TLSv1.3", "TLSv1.2"] as const)("sessions of %s", (maxVersion) => {
   const asBefore = () => undefined;
-  expect(await askAgain(stranger, [asBefore, asBefore])).toEqual(["first: HTTP/1.1 401", "resumed: HTTP/1.1 401"]);
 
-  onTestFinished(() => void vi.restoreAllMocks());
-  const nextWeek = Date.now() + 7 * 86_400_000;
-  const afterItsEnd = () => void vi.spyOn(Date, "now").mockReturnValue(nextWeek);
-  const client = { ...stranger, cert: readFileSync(cert), key: readFileSync(key) };
-  expect(await askAgain(client, [asBefore, asBefore, afterItsEnd])).toEqual([
-    ...["first: HTTP/1.1 200", "resumed: HTTP/1.1 200", "resumed: HTTP/1.1 401"],
-  ]);
+  function shown(own: TestAuthority, holder = "client") {
+    const { cert, key } = own.files(holder);
+    return { cert: readFileSync(cert), key: readFileSync(key) };
+  }
+
+  test("are resumed where a client needs no certificate", async () => {
+    const own = authority();
+    const security = { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => undefined };
+    const client = { port: await startSecure(own, { security }), maxVersion, ca: readFileSync(own.files(1).ca) };
+    expect(await askAgain(client, [asBefore, asBefore])).toEqual(["first: HTTP/1.1 200", "resumed: HTTP/1.1 200"]);
+  });
+
+  test.each([
+    ["a renewed certificate", "renewed", 200],
+    ["no other certificate", "client", 401],
+  ])("end with their certificate, also after a reload: a client with %s", async (_, next, status) => {
+    const own = new TestAuthority(9);
+    makeCertificates(own.directory, { nodes: [], clients: ["client"], days: 1 });
+    makeCertificates(own.directory, { nodes: [], clients: ["renewed"], days: 9 });
+    const credentials = { current: own.credentials(1).current };
+    const port = await startSecure(own, { security: { credentials, isRequired: true, checkAnonymous: () => "" } });
+    const client = { port, maxVersion, ca: readFileSync(own.files(1).ca), ...shown(own) };
+    const reload = () => Object.assign(credentials, { current: own.credentials(2).current });
+    const renew = () => Object.assign(client, shown(own, next));
+    const later = Date.now() + 2 * 86_400_000;
+    const expire = () => vi.spyOn(Date, "now").mockReturnValue(later);
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(await askAgain(client, [asBefore, reload, renew, expire, asBefore])).toEqual([
+      ...["first: HTTP/1.1 200", "first: HTTP/1.1 200", "resumed: HTTP/1.1 200", `first: HTTP/1.1 ${status}`],
+      status === 200 ? "resumed: HTTP/1.1 200" : "first: HTTP/1.1 401",
+    ]);
+  });
+
+  test.each(["no", "an expired", "a foreign"])("do not lock out a client that had %s certificate", async (kind) => {
+    const own = authority();
+    makeCertificates(own.directory, { nodes: [], clients: ["late"], days: -1 });
+    const first = kind === "no" ? {} : kind === "a foreign" ? shown(authority()) : shown(own, "late");
+    const client = { port: await startSecure(own), maxVersion, ca: readFileSync(own.files(1).ca), ...first };
+    expect(await askAgain(client, [asBefore, asBefore, () => Object.assign(client, shown(own))])).toEqual([
+      ...["first: HTTP/1.1 401", "first: HTTP/1.1 401", "first: HTTP/1.1 200"],
+    ]);
+  });
 });
 
 test.each(["certificate", "authority"])("ends a client's connection when its %s expires", async (first) => {
