@@ -1,14 +1,16 @@
 /** What a job notices of its `metalraft lock` and its guard: which signals it gets, and how often. */
 
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { test as base, describe, vi } from "vitest";
 import { ServeCluster } from "../../../support/processes/cluster.js";
+import { MAIN } from "../../../support/processes/harness.js";
 import { type Lifetime, sharedByTests } from "../../../support/processes/lifetime.js";
 import { Holder, type HolderOptions, IDLE, signal, until } from "./holder.js";
 
 // The tests mostly wait.
-vi.setConfig({ maxConcurrency: 20 });
+vi.setConfig({ maxConcurrency: 30 });
 
 const cluster = sharedByTests((lifetime) => ServeCluster.start(1, [], lifetime));
 let starts: Promise<unknown> = Promise.resolve();
@@ -96,6 +98,42 @@ describe.concurrent("a lock", () => {
       expect(await holder.rival()).toEqual([]);
     },
   );
+
+  test.for(["lock", "the script"])(
+    "ends the steps that are left after SIGTERM to %s",
+    async (target, { expect, hold }) => {
+      const holder = await hold({ script: `sh step.sh a & ${IDLE}` });
+      const script = holder.job().find(({ field }) => field("PPid") === `${holder.process.pid}`);
+      signal(target === "lock" ? holder.process.pid : script?.pid, "SIGTERM");
+      expect(await holder.rival()).toEqual([]);
+      expect(await holder.ended).toBe(143);
+      expect(holder.log).toEqual(["preloaded", "started a", "TERM a"]);
+      expect(holder.output).toContain("waiting for the command's remaining processes");
+    },
+  );
+
+  test.for(["/bin/false", "/missing"])(
+    "warns and goes on if its guard's program is %s",
+    async (node, { expect, hold }) => {
+      const preload = `process.execPath = "${node}";`;
+      const holder = await hold({ script: "echo started a >> log; read line; exit 7", preload });
+      await until("the warning", () => holder.output.includes("guard has failed"));
+      holder.type("done\n");
+      expect(await holder.ended).toBe(7);
+    },
+  );
+
+  test("has a guard that uses the last whole report if a kill has cut another", async ({ expect, onTestFinished }) => {
+    const job = spawn("sleep", ["600"], { env: { ...process.env, CUT: `${process.pid}` } });
+    onTestFinished(() => void job.kill("SIGKILL"));
+    const later = Date.now() + 600_000;
+    const report = { mark: `CUT=${process.pid}`, known: [], isTerminated: false, terminate: later, kill: later };
+    const guard = spawn(process.execPath, [join(MAIN, "../process/job-guard-main.js")]);
+    guard.stdin.end(`${JSON.stringify(report)}\n{"mark":"CU`);
+    await until("the end of the guard", () => guard.exitCode !== null);
+    expect(guard.exitCode).toBe(0);
+    await until("the end of the job", () => job.signalCode === "SIGTERM");
+  });
 
   test("continues a stopped guard before it is killed", async ({ expect, hold }) => {
     const holder = await hold({ script: STEP });

@@ -32,6 +32,8 @@ export interface HolderOptions {
   /** A program that runs the script. */
   readonly wrapper?: readonly string[];
   readonly ttl?: number;
+  /** Further code that `lock` runs first. */
+  readonly preload?: string;
   /** Whether the command is typed into an interactive shell. */
   readonly inTerminal?: boolean;
 }
@@ -72,11 +74,11 @@ export class Holder {
     /** Between `lock` and the server. */
     readonly relay: Relay,
     private readonly directory: string,
-    { inTerminal = false, script, ttl = TTL, wrapper = [] }: HolderOptions,
+    { inTerminal = false, preload = "", script, ttl = TTL, wrapper = [] }: HolderOptions,
   ) {
     this.#name = basename(directory);
     this.#client = new ClusterClient([{ host: "127.0.0.1", port }], socketTransport(), { timeout: 60_000 });
-    writeFileSync(join(directory, "preload.cjs"), PRELOAD);
+    writeFileSync(join(directory, "preload.cjs"), PRELOAD + preload);
     writeFileSync(join(directory, "job.sh"), script);
     writeFileSync(join(directory, "step.sh"), `trap "echo TERM $1 >> log" TERM; echo "started $1" >> log; ${IDLE}`);
     const flags = ["--ttl", `${ttl}`, "--node", relay.address];

@@ -1,5 +1,8 @@
 /** How a job's processes are found and ended, on a simulated table of processes. */
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../../../host/cli/process/child.js";
 import { endJob, Job } from "../../../../host/cli/process/job.js";
@@ -97,6 +100,26 @@ test.runIf(process.platform === "linux")("a listing leaves out what it is told t
   const listed = listProcesses("linux", (pid) => pid !== process.pid);
   expect(listed).toMatchObject([{ pid: process.pid, parent: process.ppid }]);
 });
+
+test.runIf(process.platform === "linux")(
+  "a listing has start times, copes with odd names, and omits zombies",
+  async () => {
+    // `sleep` does not wait for the child that it inherits from the shell.
+    const script = "printf 'a) b\\n) c' > /proc/$$/comm; echo $$; read line; sleep 0.1 & echo $!; exec sleep 600";
+    const shell = spawn("sh", ["-c", script], { env: { ...process.env, LOCK: "a" } });
+    onTestFinished(() => void shell.kill());
+    const find = (pid: unknown) => listProcesses().find((each) => each.pid === pid);
+    const statOf = (pid: unknown) => readFileSync(`/proc/${pid}/stat`, "utf8").split(" ");
+    await once(shell.stdout, "data");
+    const entry = find(shell.pid);
+    expect(entry?.environment()).toContain(MARK);
+    shell.stdin.write("go\n");
+    const zombie = Number(await once(shell.stdout, "data"));
+    await vi.waitUntil(() => statOf(zombie)[2] === "Z" && statOf(shell.pid)[1] === "(sleep)");
+    expect(find(zombie)).toBeUndefined();
+    expect(entry).toMatchObject({ parent: process.pid, identity: `${shell.pid} ${statOf(shell.pid)[21]}` });
+  },
+);
 
 test("a failed listing does not make a job forget its processes", () => {
   const computer = new Computer();
