@@ -24,6 +24,8 @@ export interface Execution {
   readonly outcome: Outcome;
   /** The state after the call; undefined if it is not compared. */
   readonly state?: unknown;
+  /** The checksum of a command's writes, as replicas compare it; undefined if it is not compared. */
+  readonly writes?: number | undefined;
 }
 
 const VERSIONS_DIFFER = "the two versions treat it differently, so the new one needs the old one as previous";
@@ -40,7 +42,7 @@ export function checkAgreement(subject: string, first: Execution, second: Execut
   const named = ({ code, state }: Execution) => withVariables(code, state);
   const inState = inBytes && (findStateDifference(named(first), named(second)) ?? inBytes);
   const difference = inState ?? differenceOfOutcomes(first.outcome, second.outcome);
-  if (difference === undefined) return undefined;
+  if (difference === undefined) return checkWrites(subject, first, second);
   const effect = inState === undefined ? "gives different results" : "leaves different states";
   const edited =
     first.code.version === second.code.version
@@ -49,6 +51,16 @@ export function checkAgreement(subject: string, first: Execution, second: Execut
   const cause = first.code === second.code ? causeOf(first.runner, second.runner) : edited;
   const details = line(inState === undefined ? "" : "state", difference, first.runner, second.runner);
   return { rule: "agreement", text: `${subject} ${effect}: ${cause}.${details}` };
+}
+
+/** Two runners have reached the same state. If their checksums differ, one of them has written without a view. */
+function checkWrites(subject: string, first: Execution, second: Execution): Finding | undefined {
+  if (first.writes === undefined || second.writes === undefined || first.writes === second.writes) return undefined;
+  const lines = [
+    `${subject} writes through a reference from outside the state, such as an index: put the index into the state.`,
+    `${describe(second.runner)} notes other writes than ${first.runner.name}, so real members would report that they differ.`,
+  ];
+  return { rule: "agreement", text: lines.join("\n  ") };
 }
 
 /**
@@ -114,6 +126,7 @@ export function describe({ name, origin }: Runner): string {
 /** The likely cause of a difference between two runners. */
 export function causeOf(first: Runner, second: Runner): string {
   const restored = [second, first].find(({ origin }) => origin !== undefined);
-  if (restored === undefined) return "it depends on something outside the state, such as a variable of the module";
+  if (restored === undefined)
+    return "it depends on something outside the state, such as a variable of the module: move that into the state";
   return `${describe(restored)} ${restored.diagnosis ?? "does not go on like one that applied every command"}`;
 }

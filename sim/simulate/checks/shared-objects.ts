@@ -5,6 +5,7 @@
  */
 
 import { dataKindOf } from "../../../host/machine/plain-data.js";
+import { WITHOUT_VIEWS } from "./constants.js";
 import { isObject, propertyStep, show } from "./difference.js";
 import type { Finding } from "./finding.js";
 
@@ -15,6 +16,8 @@ export const SHARING_RULE = "members share nothing";
  * @param states the members' states themselves, not copies
  */
 export function findSharedObject({ text }: Finding, states: readonly unknown[]): object | undefined {
+  // The cause of this difference is known, and no command has changed the constant.
+  if (text.includes(WITHOUT_VIEWS.origin)) return undefined;
   const containsDifference = (path: string) => [".", "["].some((step) => text.includes(`\n  ${path}${step}`));
   const candidates = states.flatMap((state) => [...pathsOf(state, containsDifference)]);
   return candidates.find(([object, path]) => {

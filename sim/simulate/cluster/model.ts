@@ -1,12 +1,14 @@
 /**
  * The machine as its own model. After a run, one more copy applies the run's commands in order, without a cluster or a fault, and
  * answers its queries. A second copy does the same, but every few commands it moves to a new store through a snapshot,
- * or crashes inside a transaction of its durable store.
+ * or crashes inside a transaction of its durable store. If the state has held constants, a third copy gets them without views.
  */
 
 import type { MaybePromise, StateStore } from "../../../host/machine/machine.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { type Call, subjectOf } from "../calls.js";
 import { checkAgreement } from "../checks/agreement.js";
+import { Constants, mayBeRefusedWrite, WITHOUT_VIEWS } from "../checks/constants.js";
 import { handlersOf } from "../environment/invoke.js";
 import { LoneStore } from "../lone-store.js";
 import { andThen, settle } from "../maybe-async.js";
@@ -17,37 +19,51 @@ import { type CheckContext, ObservedMachine } from "./observed-machine.js";
 /** The model takes a snapshot at one call in this many, and crashes at one. The call's id decides, even when shrunk. */
 const FAULT_INTERVAL = { inMemory: 5, durable: 13 };
 
-/** Replays a run on both models. With an upgrade, they run the older version, and stop where the cluster left it. */
+type ModelKind = "plain" | "with faults" | "without views";
+
+/** Replays a run on the models. With an upgrade, they run the older version, and stop where the cluster left it. */
 export async function runModels(run: CheckContext, responses: readonly Completion[]): Promise<void> {
-  for (const hasFaults of [false, true]) {
-    const model = new Model(run, responses);
-    try {
-      if (!run.isBroken()) await model.follow(hasFaults);
-    } finally {
-      await model.close();
-    }
-  }
+  const { machine, previous = machine } = run.simulation;
+  const constants = Constants.of(previous, machine);
+  const replay = async (kind: ModelKind) => {
+    if (run.isBroken()) return;
+    const model = new Model(run, responses, kind, constants);
+    await model.follow().finally(() => model.close());
+  };
+  await replay("plain");
+  await replay("with faults");
+  await constants?.withoutViews(() => replay("without views"));
 }
 
 class Model {
-  readonly #process = { id: 0, isRestart: false, isAlive: () => true };
+  readonly #process;
   readonly #observed: ObservedMachine;
   readonly #store = new LoneStore(0);
   /** The member's response to the query that the model is running. */
   #expected: Completion | undefined;
+  #hasGivenUp = false;
 
   constructor(
     private readonly run: CheckContext,
     private readonly responses: readonly Completion[],
+    private readonly kind: ModelKind,
+    constants: Constants | undefined,
   ) {
     const { machine, previous } = run.simulation;
+    const role = kind === "without views" ? WITHOUT_VIEWS : undefined;
+    this.#process = { id: 0, isRestart: false, role, isAlive: (outcome?: Outcome) => this.#goesOn(outcome) };
     this.#observed = new ObservedMachine(previous ?? machine, this.#process, {
       ...run,
+      observed: (moment, live) => {
+        constants?.note(this, live);
+        run.observed(moment, live);
+      },
       queried: (response) => this.#compare(response),
     });
   }
 
-  async follow(hasFaults: boolean): Promise<void> {
+  async follow(): Promise<void> {
+    const hasFaults = this.kind === "with faults";
     const { machine } = this.#observed;
     const { history, simulation } = this.run;
     const lone = this.#store;
@@ -110,6 +126,11 @@ class Model {
           this.#store.undoCommand();
       },
     );
+  }
+
+  #goesOn(outcome: Outcome | undefined): boolean {
+    this.#hasGivenUp ||= this.kind === "without views" && mayBeRefusedWrite(outcome);
+    return !this.#hasGivenUp;
   }
 
   #compare(response: Completion): void {

@@ -30,6 +30,9 @@ import type { CallTable } from "./call-table.js";
 import { schemasForEnvelopes, unseal } from "./envelope.js";
 import type { Completion, Executed, History } from "./history.js";
 
+const KEEPS_OBJECTS =
+  "does not go on like one that applied every command: put indexes and caches into the state, and compare constants by value";
+
 /** The run in which a machine is checked. */
 export interface CheckContext {
   readonly simulation: Simulation;
@@ -48,7 +51,10 @@ export interface MachineProcess {
   /** The member's id; 0 for the model. */
   readonly id: number;
   readonly isRestart: boolean;
-  isAlive(): boolean;
+  /** How the process differs from the others, for messages. */
+  readonly role?: Omit<Runner, "name"> | undefined;
+  /** @param outcome of the call that is about to be checked, if any */
+  isAlive(outcome?: Outcome): boolean;
 }
 
 /** The event that has led to a state, such as a command or a restore. */
@@ -76,7 +82,11 @@ export class ObservedMachine {
     private readonly process: MachineProcess,
     private readonly run: CheckContext,
   ) {
-    this.#runner = { name: process.id === 0 ? "the model" : `member ${process.id}`, origin: undefined };
+    this.#runner = {
+      name: process.id === 0 ? "the model" : `member ${process.id}`,
+      origin: undefined,
+      ...process.role,
+    };
     this.machine = this.#wrap(machine);
   }
 
@@ -204,7 +214,11 @@ export class ObservedMachine {
     const restore = store.restore.bind(store);
     store.restore = async (snapshot) => {
       await restore(snapshot);
-      this.#runner = { ...this.#runner, origin: "restored a snapshot" };
+      this.#runner = {
+        ...this.#runner,
+        origin: "restored a snapshot",
+        ...(!this.isDurable && { diagnosis: KEEPS_OBJECTS }),
+      };
     };
     return store;
   }
@@ -244,10 +258,17 @@ export class ObservedMachine {
       onRead: (read: Read) => noteRead(simulation, read),
     };
     const environment = new CallEnvironment(simulation, occasion);
-    const ending = invoke(code, call, environment, state, { input, caller }, context);
+    let writes: number | undefined;
+    const ending = invoke(code, call, environment, state, { input, caller }, context, (checksum) => {
+      // Nobody can correct the machine before an upgrade, and a process with a role is no real member.
+      if (context !== undefined && code === simulation.machine && this.process.role === undefined) writes = checksum;
+    });
     if (isPromise(ending) && !this.isDurable) report(returnsPromise(call));
     const check = (outcome: Outcome) => {
-      if (!this.process.isAlive() || (given && "error" in outcome && durability?.isFatal(outcome.error) === true))
+      if (
+        !this.process.isAlive(outcome) ||
+        (given && "error" in outcome && durability?.isFatal(outcome.error) === true)
+      )
         return;
       if (code === simulation.machine) report(checkOutcome(simulation.coverage, call, outcome));
       const executed = {
@@ -256,6 +277,7 @@ export class ObservedMachine {
         given: { input, caller },
         outcome: this.#copyOf(call, outcome),
         runner: this.#runner,
+        writes,
       };
       // The step has the error itself, so that a condition can test its class.
       const step = new Step(

@@ -52,13 +52,20 @@ function runIn(
 /**
  * Calls a handler with the state as a replica gives it. A replica also undoes the writes of a query that returns. Here
  * they stay, so that the checks find them.
+ * @param onWrites gets the checksum of the writes of a handler that has had views, and has returned
  */
-export function withState<Result>(machine: Machine, state: unknown, call: (state: unknown) => Result): Result {
+export function withState<Result>(
+  machine: Machine,
+  state: unknown,
+  call: (state: unknown) => Result,
+  onWrites?: (checksum: number) => void,
+): Result {
   const { isAtomic, undoLog } = machine;
   if (undoLog === undefined) return call(state);
   if (isAtomic !== true) return undoLog.bypass(() => call(state));
   const change = undoLog.change(state, call, (result) => result as Result);
   if ("error" in change) throw change.error;
+  onWrites?.(change.checksum);
   return change.value;
 }
 
@@ -70,6 +77,7 @@ export function invoke(
   state: unknown,
   { caller, input }: Arguments,
   context: CommandContext | undefined,
+  onWrites?: (checksum: number) => void,
 ): MaybePromise<Outcome> {
   Heartbeat.own?.noteCall(kind, name);
   const handlers = handlersOf(machine, kind);
@@ -81,7 +89,7 @@ export function invoke(
   if (db !== undefined) overrideFunctions(db, environment.pin);
   const resetRowOrder = db && setRowOrder(db, environment);
   return andThen(
-    runIn(machine, environment, name, () => withState(machine, state, call), handler),
+    runIn(machine, environment, name, () => withState(machine, state, call, onWrites), handler),
     (outcome) => {
       resetRowOrder?.();
       return outcome;

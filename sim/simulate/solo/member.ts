@@ -5,6 +5,7 @@ import type { Pin } from "../../../host/machine/pin.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { type Arguments, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
 import { type Runner, runnerOf } from "../checks/agreement.js";
+import { WITHOUT_VIEWS } from "../checks/constants.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
 import {
@@ -49,12 +50,16 @@ export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
 export const RESTORING_MEMBER = PROFILE_COUNT + 2;
 /** The id of a member whose date and uptime differ in each call; see {@link RANDOM_CLOCK}. */
 export const RANDOM_CLOCK_MEMBER = PROFILE_COUNT + 3;
+/** The id of a member that gets stored constants without views; see checks/constants.ts. */
+export const IDENTITY_MEMBER = PROFILE_COUNT + 4;
 const ENVIRONMENTS: Readonly<Record<number, number>> = {
+  [IDENTITY_MEMBER]: 1,
   [REPLAYING_MEMBER]: 1,
   [RESTORING_MEMBER]: 1,
   [RANDOM_CLOCK_MEMBER]: RANDOM_CLOCK,
 };
 const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
+  [IDENTITY_MEMBER]: WITHOUT_VIEWS,
   [REPLAYING_MEMBER]: {
     origin: "applied the old log with the new code",
     diagnosis: "differs from one that migrated, so the new version needs the old one as previous",

@@ -11,6 +11,7 @@ import { type Arguments, CALLER, copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
 import { checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, Step } from "../checks/conditions.js";
+import { Constants, mayBeRefusedWrite } from "../checks/constants.js";
 import { noteCall } from "../checks/coverage.js";
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
@@ -28,6 +29,7 @@ import type { Simulation } from "../options.js";
 import { LiveQueries } from "./live-queries.js";
 import {
   type Effect,
+  IDENTITY_MEMBER,
   RANDOM_CLOCK_MEMBER,
   REPLAYING_MEMBER,
   RESTORING_MEMBER,
@@ -106,6 +108,7 @@ class SoloRun {
   readonly #taken: Taken[] = [];
   readonly #before: StateBefore;
   readonly #liveQueries: LiveQueries;
+  readonly #constants: Constants | undefined;
   readonly #liveStates: unknown[] = [];
   /** By member, all that its durable store holds at the end. */
   readonly #contents = new Map<number, unknown>();
@@ -126,6 +129,7 @@ class SoloRun {
     const { machine, previous = machine } = simulation;
     const onRead = (read: Read) => noteRead(simulation, read);
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
+    this.#constants = this.#comparesMembers ? Constants.of(this.#first.code, machine) : undefined;
     this.#inputs = new Inputs(simulation);
     this.#before = new StateBefore(simulation, this.#taken);
     this.#liveQueries = new LiveQueries(simulation.coverage, this.#first, source.skipsTags === true);
@@ -137,8 +141,11 @@ class SoloRun {
     if (this.#before.member !== undefined) this.#cost *= 2;
     // A disagreement may be the cause of a broken condition or an error, and then replaces it.
     const isSymptom = this.#finding === undefined || /^(invariant|errors)/.test(this.#finding.rule);
-    for (const member of this.#comparesMembers && isSymptom ? this.#others(code) : [])
+    const repeatOn = async (member: SoloMember) => {
       if (this.#dissenter === undefined) await this.#use(member, () => this.#follow(member));
+    };
+    for (const member of this.#comparesMembers && isSymptom ? this.#others(code) : []) await repeatOn(member);
+    await this.#constants?.withoutViews(() => repeatOn(new SoloMember(this.simulation, IDENTITY_MEMBER, code, false)));
     this.#finding ??= checkContents(this.#contents, RESTORING_MEMBER);
     return {
       finding: this.#finding,
@@ -326,6 +333,7 @@ class SoloRun {
         noteChangeBeforeThrow(coverage, taken.step, taken.effect.outcome, before, view);
         noteEffect(coverage, taken.step, taken.effect.outcome, before, view);
       }
+      this.#constants?.note(this.#first, view);
       taken.state = copyState(view);
       const { words } = hashOf(taken.state);
       this.#credit -= words;
@@ -381,30 +389,32 @@ class SoloRun {
   }
 
   async #follow(member: SoloMember): Promise<void> {
-    const reads: Read[] = [];
+    const effects: Effect[] = [];
     for (const [at, taken] of this.#taken.entries()) {
       // These two places keep their meaning when the run is shrunk.
       if (member.id === RESTORING_MEMBER && at > 0 && (at === 1 || at === this.#taken.length - 1)) {
         this.#cost += COSTS.durable.start;
         await member.store.moveBySnapshot(member.code);
       }
-      const repeating = this.#repeat(member, taken, reads);
+      const repeating = this.#repeat(member, taken, effects);
       const finding = isPromise(repeating) ? await repeating : repeating;
       if (finding === undefined) continue;
+      if (member.id === IDENTITY_MEMBER && mayBeRefusedWrite(effects.at(-1)?.outcome)) return;
       this.#finding = finding;
       this.#dissenter = { id: member.id, state: copyState(await member.view()) };
       this.#taken.length = at + 1;
     }
     if (member.id !== REPLAYING_MEMBER) await this.#keepContents(member);
-    if (member.id === FUTURE_MEMBER && this.#contents.has(member.id))
-      this.#finding ??= checkStoredReads(reads, this.#contents.get(member.id));
+    if (member.id !== FUTURE_MEMBER || !this.#contents.has(member.id)) return;
+    const reads = effects.flatMap((effect) => effect.reads);
+    this.#finding ??= checkStoredReads(reads, this.#contents.get(member.id));
   }
 
-  /** Repeats a step on another member, and compares the effects. `reads` receives the step's reads. */
-  #repeat(member: SoloMember, taken: Taken, reads: Read[]): MaybePromise<Finding | undefined> {
+  /** Repeats a step on another member, and compares the effects. `effects` receives the member's own. */
+  #repeat(member: SoloMember, taken: Taken, effects: Effect[]): MaybePromise<Finding | undefined> {
     const { code, given, step } = taken;
     const compare = (effect: Effect) => {
-      reads.push(...effect.reads);
+      effects.push(effect);
       return this.#compare(member, taken, effect);
     };
     if (step === undefined || step.kind === "upgrade") return andThen(member.take(step, given), compare);
@@ -418,6 +428,7 @@ class SoloRun {
     const { code, effect } = taken;
     const known = member.code.version === code.version ? taken.state : undefined;
     return andThen(known === undefined ? undefined : member.view(), (state) => {
+      if (state !== undefined && member.id === 2) this.#constants?.note(member, state);
       const first = { runner: this.#first.runner, code, outcome: effect.outcome, state: known };
       return checkAgreement(subjectOfStep(taken), first, {
         runner: member.runner,

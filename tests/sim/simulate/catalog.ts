@@ -1,5 +1,6 @@
 /** The subjects of `simulate`'s tests: the correct machines, and the bugs with their explanations. */
 
+import { accounts, billing } from "./kept-objects.js";
 import { bank, ledger, locks, queue, type Subject, tally, upgrade } from "./machines.js";
 import { increments, leases, outbox, reports, retries, sparseClaims } from "./programs.js";
 import { chat, lru, tickets } from "./subtle-machines.js";
@@ -21,6 +22,8 @@ export const CORRECT = {
   outbox,
   sparseClaims,
   leases,
+  billing,
+  accounts,
 };
 
 /** Each with what its error must say. */
@@ -62,9 +65,24 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
   ],
   ["ids are UUIDs", () => queue("uuid"), /"push" reads crypto\.randomUUID\(\)/],
   [
-    "a constant is compared by identity",
+    "a constant is compared by identity, with atomic: false",
     () => queue("identity"),
     /"claim" .* which restored a snapshot, does not go on like/,
+  ],
+  [
+    "a stored plan is compared by identity",
+    () => billing("identity"),
+    /"bill" .* finds one identical \(===\) where a replica does not: compare constants by value.*It takes 2 commands/s,
+  ],
+  [
+    "a command writes through an index outside the state",
+    () => accounts("index of rows"),
+    /"pay" writes through a reference from outside the state, such as an index: put the index into the state/,
+  ],
+  [
+    "an index outside the state is not rebuilt",
+    () => accounts("index is not rebuilt"),
+    /"pay" leaves different states: .* restored a snapshot, .*: put indexes and caches into the state/,
   ],
   ["a query sorts in place", () => queue("query sorts"), /query "newest" changes the state/],
   [

@@ -77,7 +77,7 @@ export function queue(
   }
   const machine = defineMachine({
     name: "queue",
-    // A view is never identical to a constant, so with views, this bug is the same on all members.
+    // kept-objects.ts has this bug with views.
     atomic: bug !== "identity",
     initial: () => ({ jobs: [] as Job[], lastId: 0 }),
     commands: {
