@@ -70,12 +70,13 @@ function observe(state: State, run: (state: unknown) => ReturnType<Program["run"
   return { lines: error.lines ?? linesOf(error), checksum: change.isUndone };
 }
 
-async function reload(state: State): Promise<State> {
+/** Saves a state as a snapshot, and loads it again. */
+export async function reload<Root>(state: Root): Promise<Root> {
   const check = checkState(state, "the state");
   let step = check.next();
   while (step.done !== true) step = check.next();
   const frames = [...encodeState(state, step.value)];
-  return (await decodeState(new ByteReader(streamOf(frames)), () => undefined)) as State;
+  return (await decodeState(new ByteReader(streamOf(frames)), () => undefined)) as Root;
 }
 
 function expectLines(where: string, lines: readonly string[], expected: readonly string[]): void {

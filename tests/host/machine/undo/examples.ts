@@ -1,5 +1,6 @@
 /** A small state, and one command for each kind of write. */
 
+import { createHash } from "node:crypto";
 import { undoLog } from "../../../../host/machine/undo/undo-log.js";
 
 export const range = (length: number) => Array.from({ length }, (_, at) => at);
@@ -25,6 +26,21 @@ export function change<State>(state: State, command: (state: State) => unknown) 
   const ending = undoLog.change(state, command as (state: unknown) => unknown, (result) => result);
   if ("error" in ending) throw ending.error;
   return ending;
+}
+
+/** Runs a command, and throws at its end, so that it is undone. Returns what the command has returned. */
+export function undone<State>(state: State, command: (state: State) => unknown): unknown {
+  const refuse = (view: unknown) => {
+    throw { result: command(view as State) };
+  };
+  const { error } = undoLog.change(state, refuse, () => undefined) as { error: { result: unknown } };
+  if (!("result" in error)) throw error;
+  return error.result;
+}
+
+/** Stands for many checksums in a snapshot of a test. */
+export function fingerprintOf(checksums: readonly number[]): string {
+  return createHash("sha256").update(checksums.join()).digest("hex").slice(0, 12);
 }
 
 const EXAMPLES: Record<string, (state: Shop) => unknown> = {

@@ -1,5 +1,7 @@
 /** Describes and copies graphs of plain data, by none of the code under test. */
 
+import { types } from "node:util";
+
 export type Kind = "array" | "bytes" | "date" | "map" | "object" | "set";
 
 export function isObject(value: unknown): value is object {
@@ -18,7 +20,10 @@ export function kindOf(object: object): Kind {
 export function contentsOf(object: object): unknown[] {
   if (object instanceof Date) return [object.getTime()];
   if (object instanceof Set || object instanceof Uint8Array) return [...object];
-  return (object instanceof Map ? [...object] : Object.entries(object)).flat();
+  const contents: unknown[] = [];
+  if (object instanceof Map) for (const [key, item] of object) contents.push(key, item);
+  else for (const key of Object.keys(object)) contents.push(key, object[key as never]);
+  return contents;
 }
 
 export function showScalar(value: unknown): string {
@@ -67,4 +72,23 @@ export function copyGraph<Root extends object>(root: Root): Root {
 
 export function define(object: object, key: string, value: unknown): object {
   return Object.defineProperty(object, key, { value, configurable: true, enumerable: true, writable: true });
+}
+
+/** Whether two graphs have the same description, and the first holds no proxy. It is much faster than describing them. */
+export function isSameGraph(one: object, other: object): boolean {
+  const [twins, matched] = [new Map([[one, other]]), new Set([other])];
+  const matches = (item: unknown, twin: unknown) => {
+    if (!isObject(item) || !isObject(twin)) return Object.is(item, twin);
+    if (twins.has(item) || matched.has(twin)) return twins.get(item) === twin;
+    twins.set(item, twin);
+    matched.add(twin);
+    return true;
+  };
+  for (const [object, twin] of twins) {
+    if (Object.getPrototypeOf(object) !== Object.getPrototypeOf(twin) || types.isProxy(object)) return false;
+    if (Array.isArray(object) && object.length !== (twin as unknown[]).length) return false;
+    const [items, others] = [contentsOf(object), contentsOf(twin)];
+    if (items.length !== others.length || !items.every((item, at) => matches(item, others[at]))) return false;
+  }
+  return true;
 }
