@@ -5,7 +5,7 @@
  */
 
 import type { Machine } from "../../../host/machine/machine.js";
-import { dataKindOf, itemsOf } from "../../../host/machine/plain-data.js";
+import { type DataKind, dataKindOf, itemsOf } from "../../../host/machine/plain-data.js";
 import { Guard, isObject, Link } from "../../../host/machine/undo/guard.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 
@@ -39,8 +39,7 @@ export class Constants {
       const kind = dataKindOf(object);
       const holder = this.#firstHolders.get(object);
       if (holder === undefined) this.#firstHolders.set(object, member);
-      // Any other kind is its own view.
-      else if (holder !== member && (kind === "Object" || kind === "Array")) this.#found.add(object);
+      else if (holder !== member && !isOwnView(object, kind)) this.#found.add(object);
       for (const item of kind === undefined ? [] : itemsOf(object, kind)) if (isObject(item)) objects.add(item);
     }
   }
@@ -54,6 +53,12 @@ export class Constants {
       for (const [constant, guard] of guards) Link.set(constant, guard);
     });
   }
+}
+
+/** Whether handlers get the object itself anyway. A Map or a Set that was frozen before it was stored has a twin. */
+function isOwnView(object: object, kind: DataKind | undefined): boolean {
+  if (kind === "Map" || kind === "Set") return !Object.isFrozen(object) || Object.hasOwn(object, "has");
+  return kind !== "Object" && kind !== "Array";
 }
 
 /**

@@ -15,6 +15,7 @@ const BY_IDENTITY = /stored constants without views, finds one identical \(===\)
 const OPEN = Object.freeze({ name: "open" });
 const [RED, BLUE] = [{ name: "red" }, { name: "blue" }];
 const CATALOG = Object.freeze({ colors: Object.freeze([RED, BLUE]) });
+const ROLES = Object.freeze(new Set(["read"]));
 const PRICES = new Map<Status, { cents: number }>([[OPEN, { cents: 1 }]]);
 
 function machineWith(commands: Handlers, more = {}): Machine {
@@ -50,6 +51,10 @@ describe("a stored constant that is compared by identity", () => {
     [
       "and is not frozen",
       { toggle: (state) => void Object.assign(state, { status: state.status === RED ? BLUE : RED }) },
+    ],
+    [
+      "and is a frozen Set",
+      { swap: (state) => [(state.status as unknown) === ROLES, Reflect.set(state, "status", ROLES)] },
     ],
     [
       "in a timer",
