@@ -31,6 +31,12 @@ export interface Execution {
 const VERSIONS_DIFFER = "the two versions treat it differently, so the new one needs the old one as previous";
 const NEEDS_VERSION = "raise the version, and give the old machine as previous";
 
+export const RESTORED_IN_MEMORY = {
+  origin: "restored a snapshot",
+  diagnosis:
+    "does not go on like one that applied every command: put indexes and caches into the state, and compare constants by value",
+};
+
 /** The runner for a member that has applied every command itself. */
 export function runnerOf(id: number): Runner {
   return { name: `member ${id}`, origin: undefined };

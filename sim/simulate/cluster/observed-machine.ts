@@ -12,7 +12,7 @@ import {
 import { isSqliteError } from "../../../host/machine/store-errors.js";
 import { decodeOutcome, encodeError, type Outcome, responseOf } from "../../../host/replica/state/outcome.js";
 import { type Arguments, type Call, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
-import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
+import { causeOf, describe, line, RESTORED_IN_MEMORY, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, NO_STATE_BEFORE, Step } from "../checks/conditions.js";
 import { findStateDifference } from "../checks/difference.js";
 import type { Finding } from "../checks/finding.js";
@@ -29,9 +29,6 @@ import type { Moment } from "../report.js";
 import type { CallTable } from "./call-table.js";
 import { schemasForEnvelopes, unseal } from "./envelope.js";
 import type { Completion, Executed, History } from "./history.js";
-
-const KEEPS_OBJECTS =
-  "does not go on like one that applied every command: put indexes and caches into the state, and compare constants by value";
 
 /** The run in which a machine is checked. */
 export interface CheckContext {
@@ -214,11 +211,7 @@ export class ObservedMachine {
     const restore = store.restore.bind(store);
     store.restore = async (snapshot) => {
       await restore(snapshot);
-      this.#runner = {
-        ...this.#runner,
-        origin: "restored a snapshot",
-        ...(!this.isDurable && { diagnosis: KEEPS_OBJECTS }),
-      };
+      this.#runner = { ...this.#runner, ...(this.isDurable ? { origin: "restored a snapshot" } : RESTORED_IN_MEMORY) };
     };
     return store;
   }

@@ -4,7 +4,7 @@ import { isPromise, type Machine, type MaybePromise } from "../../../host/machin
 import type { Pin } from "../../../host/machine/pin.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { type Arguments, contextWith, copyValue, lazyRandom, SimulatedPin, subjectOf } from "../calls.js";
-import { type Runner, runnerOf } from "../checks/agreement.js";
+import { RESTORED_IN_MEMORY, type Runner, runnerOf } from "../checks/agreement.js";
 import { WITHOUT_VIEWS } from "../checks/constants.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
@@ -30,6 +30,8 @@ export interface Effect {
   readonly reads: readonly Read[];
   /** Whether the step has called `context.random()`, or drawn from its pin. */
   hasDrawn: boolean;
+  /** The checksum of the writes, if the step has had views, and has returned. */
+  writes?: number;
   finding: Finding | undefined;
 }
 
@@ -92,7 +94,10 @@ export class SoloMember {
     private readonly isTraced: boolean,
     private readonly onRead?: ReadListener,
   ) {
-    this.runner = { ...runnerOf(id), ...ORIGINS[id] };
+    this.runner = {
+      ...runnerOf(id),
+      ...(id === RESTORING_MEMBER && code.isDurable !== true ? RESTORED_IN_MEMORY : ORIGINS[id]),
+    };
     this.store = new LoneStore(id, simulation.isTransient);
   }
 
@@ -145,7 +150,9 @@ export class SoloMember {
     const effect = effectIn(environment);
     const run = () => {
       const context = pin && contextWith(pin, index, now, lazyRandom(seed, noteDraw));
-      const ending = invoke(code, call, environment, store.state, given, context);
+      const ending = invoke(code, call, environment, store.state, given, context, (checksum) => {
+        effect.writes = checksum;
+      });
       if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
       effect.finding = returnsPromise(call);
     };

@@ -71,6 +71,8 @@ const MAX_DEBT = 5000;
 const QUERIES_PER_CHECK = 64;
 /** The member whose clock is so far ahead that no other time in a store equals one that it has read. */
 const FUTURE_MEMBER = 3;
+/** A member in memory restores a snapshot before one step in this many, and in a shorter run before each. */
+const STEPS_PER_RESTORE = 16;
 const NO_ARGUMENTS: Arguments = { input: undefined };
 const COSTS = {
   inMemory: { start: 5, step: 1 },
@@ -108,6 +110,7 @@ class SoloRun {
   readonly #taken: Taken[] = [];
   readonly #before: StateBefore;
   readonly #liveQueries: LiveQueries;
+  /** Set if the run checks for objects that handlers keep; see checks/constants.ts. */
   readonly #constants: Constants | undefined;
   readonly #liveStates: unknown[] = [];
   /** By member, all that its durable store holds at the end. */
@@ -377,7 +380,8 @@ class SoloRun {
       { length: count },
       (_, at) => new SoloMember(simulation, 2 + at, code, this.#first.store.isDurable),
     );
-    if (this.#first.store.isDurable) others.push(new SoloMember(simulation, RESTORING_MEMBER, code, false));
+    if (this.#first.store.isDurable || this.#constants !== undefined)
+      others.push(new SoloMember(simulation, RESTORING_MEMBER, code, false));
     if (this.#taken.some(({ effect }) => effect.reads.some(({ aspect }) => aspect === "clock")))
       others.push(new SoloMember(simulation, RANDOM_CLOCK_MEMBER, code, false));
     const standIn = versionsOf(simulation.machine).find(({ version }) => version >= code.version) ?? code;
@@ -391,9 +395,8 @@ class SoloRun {
   async #follow(member: SoloMember): Promise<void> {
     const effects: Effect[] = [];
     for (const [at, taken] of this.#taken.entries()) {
-      // These two places keep their meaning when the run is shrunk.
-      if (member.id === RESTORING_MEMBER && at > 0 && (at === 1 || at === this.#taken.length - 1)) {
-        this.#cost += COSTS.durable.start;
+      if (member.id === RESTORING_MEMBER && at > 0 && this.#restoresBefore(at)) {
+        this.#cost += member.store.isDurable ? COSTS.durable.start : COSTS.copy;
         await member.store.moveBySnapshot(member.code);
       }
       const repeating = this.#repeat(member, taken, effects);
@@ -410,6 +413,15 @@ class SoloRun {
     this.#finding ??= checkStoredReads(reads, this.#contents.get(member.id));
   }
 
+  #restoresBefore(at: number): boolean {
+    const { length } = this.#taken;
+    // These two places keep their meaning when the run is shrunk.
+    if (at === 1 || at === length - 1) return true;
+    // A state that was too large to copy is too large to restore.
+    if (this.#first.store.isDurable || this.#taken[at]?.state === undefined) return false;
+    return length <= STEPS_PER_RESTORE || at % STEPS_PER_RESTORE === 0;
+  }
+
   /** Repeats a step on another member, and compares the effects. `effects` receives the member's own. */
   #repeat(member: SoloMember, taken: Taken, effects: Effect[]): MaybePromise<Finding | undefined> {
     const { code, given, step } = taken;
@@ -424,17 +436,18 @@ class SoloRun {
     return andThen(member.call(step, given), compare);
   }
 
-  #compare(member: SoloMember, taken: Taken, { outcome }: Effect): MaybePromise<Finding | undefined> {
+  #compare(member: SoloMember, taken: Taken, { outcome, writes }: Effect): MaybePromise<Finding | undefined> {
     const { code, effect } = taken;
     const known = member.code.version === code.version ? taken.state : undefined;
     return andThen(known === undefined ? undefined : member.view(), (state) => {
       if (state !== undefined && member.id === 2) this.#constants?.note(member, state);
-      const first = { runner: this.#first.runner, code, outcome: effect.outcome, state: known };
+      const first = { runner: this.#first.runner, code, outcome: effect.outcome, state: known, writes: effect.writes };
       return checkAgreement(subjectOfStep(taken), first, {
         runner: member.runner,
         code: member.code,
         outcome,
         state,
+        writes: member.id === RESTORING_MEMBER && taken.step?.kind === "command" ? writes : undefined,
       });
     });
   }

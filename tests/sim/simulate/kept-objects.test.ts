@@ -128,6 +128,17 @@ describe("an index outside the state", () => {
   it("fails the test if commands write through it", async () => {
     const { message } = await failureOf(accounts("index of rows")(BRIEF));
     expect(message).toMatch(/"pay" writes through a reference from outside the state.*put the index into the state/);
+    expect(message).toContain("It takes 2 commands and no fault");
+  });
+
+  it("fails the test in a cluster run too", async () => {
+    const rows = new WeakMap<object, State["note"]>();
+    const machine = machineWith({
+      open: (state) => void rows.set(state, Object.assign(state, { note: { count: 0 } }).note),
+      pay: (state) => (rows.get(state) ?? state.note).count++,
+    });
+    const { message } = await failureOf(simulate(machine, programOf("open", ...Array<string>(6).fill("pay"))));
+    expect(message).toContain('"pay" writes through a reference from outside the state');
   });
 
   it("passes if it holds no objects that commands change", async () => {
