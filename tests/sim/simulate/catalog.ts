@@ -70,7 +70,7 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     /"claim" .* which restored a snapshot, does not go on like/,
   ],
   [
-    "a stored plan is compared by identity",
+    "a plan is compared by identity",
     () => billing("identity"),
     /"bill" .* finds one identical \(===\) where a replica does not: compare constants by value.*It takes 2 commands/s,
   ],
