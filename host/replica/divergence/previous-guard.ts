@@ -1,6 +1,7 @@
 /**
  * `previous` must be the code that was deployed, with all that it imports. If a member that runs `previous` differs from one that runs the active
- * version as its own program, the former is wrong, whatever the majority says.
+ * version as its own program, the former is wrong, whatever the majority says. But if the two have differed before,
+ * either may be right, and only the operator can choose.
  *
  *   state     the member                                                                           next
  *   sound     serves                                                                               wrong
@@ -45,15 +46,18 @@ export class PreviousGuard {
   /** Up to this index, earlier programs have computed the outcomes in this directory. */
   #since: number;
   #state: State;
+  /** The peers from which this member was known to differ at its start, and has differed ever since. */
+  #differedBefore: readonly NodeId[];
 
   constructor(
     private readonly context: ProgramContext,
     private readonly options: PreviousGuardOptions,
   ) {
     const { interpreter, machine, record } = context;
-    const { hasWrongState, program } = record.facts;
+    const { differingPeers = [], hasWrongState, program } = record.facts;
     this.#since = program?.version === machine.version ? program.since : interpreter.reachedIndex;
     this.#state = hasWrongState === true ? "healing" : "sound";
+    this.#differedBefore = hasWrongState === true ? [] : differingPeers;
   }
 
   /** Ignores outcomes from a wrong `previous`. The journal is never synced, so a power failure may bring them back. */
@@ -139,7 +143,7 @@ export class PreviousGuard {
   /** Decides whether a differing outcome shows a wrong `previous` here. `evidence` names the command. */
   outcomeDiffers(peer: NodeId, index: number, evidence: string): void {
     const status = this.options.monitor.statusOf(peer);
-    if (this.#ranPrevious(index) && this.#ranDeployed(status, index)) this.#condemn(evidence);
+    if (this.#ranPrevious(index) && this.#ranDeployed(status, index)) this.#condemn([peer], evidence);
   }
 
   /** Notes an index at which the program's own version is active, unless an earlier one is known. */
@@ -152,12 +156,13 @@ export class PreviousGuard {
 
   /** Looks for signs of a wrong `previous`. Call this regularly, and when the leader changes. */
   check(): void {
-    const { interpreter, node } = this.context;
+    const { interpreter, node, record } = this.context;
+    this.#differedBefore = this.#differedBefore.filter((peer) => record.facts.differingPeers?.includes(peer));
     if (!this.options.isActivating()) this.noteActivation(interpreter.index);
     this.#reportMisfit();
     const index = node.differedAt;
-    if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)
-      this.#condemn(`its state differs at index ${index}`);
+    if (index !== undefined && this.#ranPrevious(index))
+      this.#condemn(this.deployedMembers(), `its state differs at index ${index}`);
   }
 
   /** Whether the program's own version is active, or any bundle. The record knows it before a replay has reached the activation. */
@@ -188,7 +193,9 @@ export class PreviousGuard {
     this.#state = next;
   }
 
-  #condemn(evidence: string): void {
+  /** @param witnesses the members that have run the deployed program, and from which this one differs */
+  #condemn(witnesses: readonly NodeId[], evidence: string): void {
+    if (witnesses.every((peer) => this.#differedBefore.includes(peer))) return;
     const { id, interpreter, notice, queue, record } = this.context;
     // A skip explains the difference too, and healing would drop the command that only this member has finished.
     const isDisputed = this.options.monitor
