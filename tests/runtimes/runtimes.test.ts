@@ -107,7 +107,11 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     for (let i = 0; i < 3; i++) expect(await Promise.all(agents.map(ask))).toEqual([200, 401]);
   });
 
-  it.each(["TLSv1.3", "TLSv1.2"] as const)("lets a client of %s show its renewed certificate", async (maxVersion) => {
+  it.each([
+    ["TLSv1.3", "forgets"],
+    ["TLSv1.3", "keeps"],
+    ["TLSv1.2", "forgets"],
+  ] as const)("takes the renewed certificate of a client of %s that %s a failed session", async (maxVersion, habit) => {
     const authority = new TestAuthority();
     const url = await serve(authority.directory);
     const ca = readFileSync(authority.files(1).ca);
@@ -117,19 +121,19 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     const old = lasting(5);
     let own = old;
     let session: Buffer | undefined;
-    // As TLS demands, the client forgets its session after a fatal error.
     const createConnection = () =>
       connect(Number(new URL(url).port), "127.0.0.1", { ca, cert: own.certificate, key: own.key, maxVersion, session })
         .on("session", (next) => (session = next))
-        .on("error", () => (session = undefined));
+        .on("error", () => (session = habit === "keeps" ? session : undefined));
     const ask = () => statusOf(get(`${url}/v1/members`, { createConnection }));
     await ask();
     expect(session).toBeDefined();
     own = lasting(3600);
     await sleep(Date.parse(new X509Certificate(old.certificate).validTo) + 1000 - Date.now());
-    // Deno cannot decline a session, and so ends the first connection that resumes it.
-    expect(await (name === "Deno" ? ask().catch(ask) : ask())).toBe(200);
-    expect(await ask()).toBe(200);
+    // Deno cannot decline a session, and so ends the connections that resume it.
+    const failures = name !== "Deno" ? 0 : habit === "keeps" ? 2 : 1;
+    for (let count = 0; count < failures; count++) await expect(ask()).rejects.toThrow();
+    expect([await ask(), await ask(), await ask()]).toEqual([200, 200, 200]);
   });
 });
 

@@ -36,11 +36,14 @@ export interface AcceptorOptions {
 export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #server: Server;
-  #used: LoadedCredentials;
+  /** The credentials of the server's context; undefined while that is limited to TLS 1.2. */
+  #used: LoadedCredentials | undefined;
   /** The open connections, by remote address. */
   readonly #accepted = new Map<string, Socket>();
   /** When the first of the sessions under the current ticket keys must end, in ms since 1970. */
   #ticketsExpire = Number.POSITIVE_INFINITY;
+  /** On Deno: the client whose session was ended last, and whether that had happened to it before. */
+  #ended: { readonly address: unknown; readonly certificate: unknown; readonly isRepeated: boolean } | undefined;
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
@@ -76,8 +79,15 @@ export class Acceptor {
   accept(socket: Socket): void {
     const { credentials, minVersion } = this.#options;
     const { current } = credentials;
-    if (current !== this.#used) this.#server.setSecureContext({ ...current.options, minVersion });
-    this.#used = current;
+    // This client keeps its session after errors, but cannot resume it under another version of TLS.
+    if (this.#ended?.isRepeated && this.#ended.address === socket.remoteAddress && minVersion === "TLSv1.2") {
+      this.#server.setSecureContext({ ...current.options, minVersion, maxVersion: minVersion });
+      this.#used = undefined;
+      this.#ended = undefined;
+    } else if (current !== this.#used) {
+      this.#server.setSecureContext({ ...current.options, minVersion });
+      this.#used = current;
+    }
     if (Date.now() >= this.#ticketsExpire) {
       this.#server.setTicketKeys(randomBytes(TICKET_KEY_BYTES));
       this.#ticketsExpire = Number.POSITIVE_INFINITY;
@@ -96,6 +106,9 @@ export class Acceptor {
   endSession(secure: TLSSocket): boolean {
     this.#ticketsExpire = 0;
     if (!IS_DENO || !secure.isSessionReused()) return false;
+    const certificate = peerCertificateOf(secure).fingerprint256;
+    const isRepeated = certificate !== undefined && certificate === this.#ended?.certificate;
+    this.#ended = { address: secure.remoteAddress, certificate, isRepeated };
     this.#accepted.get(originOf(secure))?.end(FATAL_ALERT, () => secure.destroy());
     return true;
   }
