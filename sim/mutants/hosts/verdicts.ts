@@ -26,6 +26,8 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "replica/divergence/verdicts": [
     ["drops-an-acknowledged-command", "Among equal groups, the one on which fewer commands have thrown serves.",
       COMPARISON, "counts.size === responses.size ? counts", "counts.size < 0 ? counts"],
+    ["blames-previous-for-an-old-difference", "A member that differed before a roll-out keeps its state.",
+      "host/replica/divergence/previous-guard.ts", "? [] : differingPeers;", "? [] : differingPeers.slice(0, 0);"],
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],
     ["ends-with-its-leader", "An outlier stays so, even if only its own note remembers the verdict.",
       COMPARISON, "sortedIds(outliers, noted)", "sortedIds(outliers, noted.slice(0, 0))"],

@@ -213,6 +213,31 @@ describe("a command that throws on some members only", () => {
     expect(await cluster.answers()).toBe("b b b");
   });
 
+  it("is kept by a member that differed before a roll-out, because its previous is not to blame", async () => {
+    const cluster = await new Cluster(orders, "abc").run();
+    await send(cluster, "ab");
+    await cluster.sleep(2000);
+    const next = (member: string) => ({ ...orders(member), version: 2, previous: orders(member) });
+    await cluster.run([3], {}, next);
+    await send(cluster, "x");
+    await cluster.compare();
+    await cluster.sleep(1000);
+    await cluster.run([3]);
+    await cluster.resync(3);
+    expect(await cluster.answers()).toBe("ab,x ab,x ab,x");
+  });
+
+  it("leaves no source for a resync while all members run a later program", async () => {
+    const cluster = await new Cluster(orders, "ab").run();
+    await send(cluster, "a");
+    await cluster.sleep(2000);
+    await cluster.run([1, 2], {}, (member) => ({ ...orders(member), version: 2, migrate: (lines) => lines }));
+    await expect(cluster.resync(2)).rejects.toThrow("first roll back to the deployed program");
+    await cluster.run();
+    await cluster.resync(2);
+    expect(await cluster.answers()).toBe("a a");
+  });
+
   it("counts only among the commands that all members remember", async () => {
     const cluster = await new Cluster(orders, "ab").run();
     await send(cluster, "ab", "ab");
