@@ -188,7 +188,6 @@ export class GroupHost<Result> {
       });
       isOpen = true;
       this.#timers.start();
-      await this.#stores.start();
       await this.#startRoster();
       await this.#transport.start();
       this.#scrubber.start();

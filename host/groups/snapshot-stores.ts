@@ -6,7 +6,6 @@
 
 import { warn } from "../base/warning.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
-import { settleMark } from "../storage/snapshot/names.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { StorageError } from "../traits/storage.js";
 import type { GroupStates } from "./states.js";
@@ -19,20 +18,12 @@ export class SnapshotStores {
   /** The inverse of `#stores`, by {@link identityOf}. */
   readonly #owners = new Map<unknown, number>();
   readonly #records: StoreRecords;
-  /** The names of all groups' snapshot files, because a host goes back to an older release as a whole. */
-  #names: "old" | "new" = "old";
 
   constructor(
     private readonly wal: GroupWal,
     private readonly states: GroupStates,
   ) {
     this.#records = new StoreRecords(wal);
-  }
-
-  /** Call this when the log is open, before any group is added. */
-  async start(): Promise<void> {
-    const { directory, groups } = this.wal.expectWritable();
-    if (await settleMark(this.wal.fileSystem, directory, groups.length === 0)) this.#names = "new";
   }
 
   of(group: number): SnapshotStore | undefined {
@@ -77,7 +68,6 @@ export class SnapshotStores {
     const { states, wal } = this;
     const owner = this.#ownerOf(store) ?? group;
     if (states.of(owner) !== "closed") this.expectOwn(group, store);
-    store.names?.impose(this.#names);
     if (owner === group && this.#hasLog(group)) return store;
     let isChecked = false;
     return overriding(store, {

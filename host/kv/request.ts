@@ -68,8 +68,6 @@ export const IDENTITY_VERSION = 4;
 export const WHOLE_LEASE_VERSION = 4;
 /** The version that brought the raising of the revision. */
 export const RAISE_VERSION = 5;
-/** From this version on, snapshot files have their new names. */
-export const RENAMED_SNAPSHOTS_VERSION = 5;
 const KINDS = [
   "put",
   "deleteRange",

@@ -55,7 +55,7 @@ export async function writeBackup(
     if (problem !== undefined) throw new StorageError(problem, file);
   };
   expectNew();
-  const names = { directory: dirname(file), partial, final: () => file };
+  const names = { directory: dirname(file), partial, final: file };
   const writer = new FileWriter(
     new CheckedFileSystem(new NodeFileSystem()),
     names,

@@ -47,8 +47,6 @@ export interface ReplicaData {
   readonly outcomes?: OutcomeFile;
   readonly responses?: ResponseFiles;
   readonly progress?: ProgressFile | undefined;
-  /** Called with the cluster version whenever an entry or a snapshot sets it. */
-  onClusterVersion?(version: number): void;
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
   /** Throws if another process has taken over the directory. */

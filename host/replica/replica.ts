@@ -385,7 +385,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#lone.activated(before.version, index);
         this.#guards.activated(before, index);
       },
-      onClusterVersion: (version) => parts.onClusterVersion?.(version),
       onRaised: (index) => this.#guards.raised(index),
       onLoaded: (stateVersion) => {
         expectOwnMigrations(machine, loaded.store, parts);

@@ -2,7 +2,6 @@
 
 import { resolve } from "node:path";
 import { UsageError } from "../base/usage-error.js";
-import { RENAMED_SNAPSHOTS_VERSION } from "../kv/request.js";
 import {
   checkDirectory,
   hasLog,
@@ -97,11 +96,7 @@ export function openPersistence(
     log.warn({ err: error }, "cannot keep whether there are users"),
   );
   const identity = identityOf(config, kind);
-  // A cluster with boards has no cluster version, so its node chooses the names.
-  if (kind.checkFeature("revisions") === undefined) snapshots.names.impose("old");
-  const record = new NodeFile(data, fileSystem, identity, (version) => {
-    if (version >= RENAMED_SNAPSHOTS_VERSION) void snapshots.names.renew();
-  });
+  const record = new NodeFile(data, fileSystem, identity);
   const roster = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
   let changes: NodeFileChanges | undefined;
   return {
@@ -151,7 +146,6 @@ export function openPersistence(
     },
     close: async () => {
       await Promise.all([usersMemory.close(), record.close(), roster.idle()]);
-      await snapshots.names.idle();
     },
   };
 }

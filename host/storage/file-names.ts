@@ -2,9 +2,12 @@
 
 import { isLockFile } from "./fs/lock/lock-file.js";
 import { finalName } from "./fs/replace-file.js";
-import { isPartial, RENAME_MARK, snapshotIndex } from "./fs/snapshot-names.js";
+import { isPartial, snapshotIndex } from "./fs/snapshot-names.js";
 import { LOG_TRACES } from "./wal/recovery.js";
 import { isSegmentFile } from "./wal/segment.js";
+
+/** An empty file that 3.0.0 has left in its directories. */
+const OBSOLETE_MARK = "no-snap-files";
 
 /** Whether a log or a snapshot store creates a file of this name, also while it replaces one. */
 export function isStorageFile(name: string): boolean {
@@ -14,7 +17,7 @@ export function isStorageFile(name: string): boolean {
     isSegmentFile(final) ||
     snapshotIndex(final) !== undefined ||
     isPartial(name) ||
-    name === RENAME_MARK ||
+    name === OBSOLETE_MARK ||
     isLockFile(name)
   );
 }

@@ -1,7 +1,7 @@
 /**
  * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
- * Format 1: JSON, with a checksum of its `facts`. Formats 2 to 4 are the same, and are written only with facts that an
- * earlier release must not ignore.
+ * The file is JSON, with a checksum of its `facts`. Formats 1 to 4 have the same layout: each only keeps out the releases
+ * that would misread the directory.
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";
@@ -56,8 +56,6 @@ export interface MemberFacts {
   readonly skipped?: SkippedCommands | undefined;
   /** The entries from which on METALRAFT_SKIP has turned a command off (replica/state/skip-rules.ts). Never empty. */
   readonly skipRules?: SkippedCommands | undefined;
-  /** Set before a replica renames its `.snap` files (storage/snapshot/names.ts). */
-  readonly hasRenamedSnapshots?: true;
   /** The latest resync order that a replica knows. */
   readonly resync?: ResyncOrder;
   /** The winners of the verdict on the members' states, while one is in force (node/repair/verdict.ts). */
@@ -175,12 +173,6 @@ function checksumOf(facts: unknown): number {
   return portableCrc32c(new TextEncoder().encode(JSON.stringify(facts)));
 }
 
-function formatOf({ hasRenamedSnapshots, skipped, skipRules }: MemberFacts): number {
-  if (hasRenamedSnapshots) return 4;
-  if (skipRules !== undefined) return 3;
-  return skipped === undefined ? 1 : 2;
-}
-
 function format(facts: MemberFacts): string {
-  return `${JSON.stringify({ format: formatOf(facts), facts, checksum: checksumOf(facts) })}\n`;
+  return `${JSON.stringify({ format: FORMAT, facts, checksum: checksumOf(facts) })}\n`;
 }

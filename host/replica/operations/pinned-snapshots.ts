@@ -25,10 +25,6 @@ export class PinnedSnapshots implements SnapshotStore {
     this.place = inner.place;
   }
 
-  get names(): SnapshotStore["names"] {
-    return this.#inner.names;
-  }
-
   /** The indexes of the snapshots that the node keeps. */
   get indexes(): number[] {
     return [...this.#stored];

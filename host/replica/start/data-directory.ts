@@ -17,7 +17,6 @@ import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { ProgressFile } from "../faulty-code/progress-file.js";
 import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
-import { ClusterVersion } from "../state/cluster-version.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ResponseFiles } from "../state/response-files.js";
 
@@ -43,17 +42,11 @@ export async function openDataDirectory(
     const onSync = (ms: number) => {
       for (const listener of syncListeners) listener(ms);
     };
-    const snapshots = new DiskSnapshotStore({ directory, fileSystem });
-    snapshots.names.impose(record.facts.hasRenamedSnapshots ? "new" : "old");
     return {
       record,
       disk: { directory, syncListeners, noticeListeners },
       storage: new WalStorage({ ...options, directory, fileSystem, lock, onSync, onNotice, describeLoss }),
-      snapshots,
-      onClusterVersion: (version) => {
-        if (version < ClusterVersion.EXACT || record.facts.hasRenamedSnapshots) return;
-        void snapshots.names.renew(record.update({ hasRenamedSnapshots: true }));
-      },
+      snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       responses: new ResponseFiles(directory, fileSystem),
       outcomes: new OutcomeFile(directory, fileSystem),
       progress: new ProgressFile(directory, fileSystem),

@@ -133,8 +133,6 @@ export interface InterpreterOptions extends VersionsOptions {
   onActivated?(before: MachineVersion, index: number): void;
   /** Called when an entry has raised the cluster version. */
   onRaised?(index: number): void;
-  /** Called with the cluster version whenever an entry or a snapshot sets it. */
-  onClusterVersion?(version: number): void;
   /** Whether any difference binds the members. A snapshot notes it, for a cluster that is restored from it. */
   isProven?(): boolean;
   /** Called before a peer's state at this index replaces any store, and before a snapshot replaces a durable one. */
@@ -355,7 +353,6 @@ export class Interpreter {
       const before = this.versions.clusterVersion;
       this.versions.raise(checkClusterVersion(body as number), randomKeyOf(entry));
       if (this.versions.clusterVersion > before) this.#options.onRaised?.(index);
-      this.#options.onClusterVersion?.(this.versions.clusterVersion);
       this.#notifications.push(() => this.calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
@@ -478,7 +475,6 @@ export class Interpreter {
     await this.openStore(head.index + 1);
     this.index = head.index;
     this.versions.clusterVersion = clusterVersion;
-    this.#options.onClusterVersion?.(clusterVersion);
     this.versions.randomKey = head.secret;
     this.identity = head.identity;
     this.#time = head.time;

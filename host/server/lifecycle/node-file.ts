@@ -19,8 +19,6 @@ export class NodeFile implements ClusterRecord {
     private readonly directory: string,
     private readonly fileSystem: FileSystem,
     private readonly own: NodeRecord,
-    /** Called with each cluster version that the file has durably. */
-    private readonly onVersion: (version: number) => void = () => undefined,
   ) {}
 
   get identity(): bigint {
@@ -78,7 +76,6 @@ export class NodeFile implements ClusterRecord {
       };
       await writeNodeRecord(this.directory, { ...this.own, ...recorded }, this.fileSystem);
       this.#recorded = recorded;
-      this.onVersion(version);
     });
     this.#writes = write.catch(() => undefined);
     return write;

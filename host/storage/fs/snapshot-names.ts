@@ -3,16 +3,14 @@
 const NAME = /^snapshot-(\d{16})\.(?:image|snap)$/;
 const PARTIAL = /^snapshot-\d{16}\.\d+\.new$/;
 
-/** The empty file that lets a node without cluster versions rename its `.snap` files (snapshot/names.ts). */
-export const RENAME_MARK = "no-snap-files";
-
-/** @param isOld asks for the name that releases up to 2.0.0 read */
+/** @param isOld asks for the name that releases up to 2.0.0 gave, and under which `jest -u` deletes the file */
 export function snapshotFile(directory: string, index: number, isOld = false): string {
   return `${directory}/snapshot-${String(index).padStart(16, "0")}.${isOld ? "snap" : "image"}`;
 }
 
-export function isOldSnapshot(name: string): boolean {
-  return name.endsWith(".snap");
+/** The indexes of the snapshots that have the old name. */
+export function oldSnapshotsIn(names: readonly string[]): Set<number> {
+  return new Set(names.filter((name) => name.endsWith(".snap")).flatMap((name) => snapshotIndex(name) ?? []));
 }
 
 /** The file of a snapshot that is being written; `attempt` distinguishes those with the same index. */

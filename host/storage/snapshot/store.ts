@@ -1,7 +1,6 @@
 /** The interface of snapshot stores. */
 
 import type { EntryPosition } from "../../traits/machine.js";
-import type { SnapshotNames } from "./names.js";
 
 /** A stored snapshot. */
 export interface SnapshotInfo {
@@ -43,11 +42,6 @@ export interface SnapshotWriter {
 export interface SnapshotStore {
   /** Where the snapshots are stored, for messages. */
   readonly place: string;
-  /**
-   * The names of the store's files, if it has files.
-   * @internal
-   */
-  readonly names?: SnapshotNames | undefined;
   /**
    * A node that starts reserves the store for itself, until `close`. Throws a {@link StorageError} if another node of
    * this process has it: each would load and remove the snapshots of both.

@@ -26,8 +26,7 @@ export interface FileNames {
   readonly directory: string;
   /** The file's name until the snapshot is committed. */
   readonly partial: string;
-  /** Returns its name from then on. It is called in the tick of the renaming. */
-  final(): string;
+  readonly final: string;
 }
 
 export class FileWriter implements SnapshotWriter {
@@ -79,7 +78,7 @@ export class FileWriter implements SnapshotWriter {
       await file.sync();
       this.closeFile();
       this.beforeRename?.();
-      this.fs.rename(partial, final());
+      this.fs.rename(partial, final);
       await this.fs.syncFolder(directory);
     };
     await this.enqueue(() => this.onDisk(complete));

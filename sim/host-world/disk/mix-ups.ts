@@ -22,7 +22,7 @@ import type { Volume } from "./volume.js";
 export const OTHER_MACHINE = defineMachine({ name: "other", initial: () => ({}), commands: {} }) as Machine;
 export const OTHER_ID = 9999;
 
-const BACKUP_NAMES = { directory: "/backups", partial: "/backups/last.part", final: () => "/backups/last" };
+const BACKUP_NAMES = { directory: "/backups", partial: "/backups/last.part", final: "/backups/last" };
 
 /** Tries mix-ups of a member's directory or backup, and expects refusals. Its methods reject if the disk fails. */
 export class MixUps {
@@ -59,7 +59,7 @@ export class MixUps {
     await writer.commit();
     for (const owner of owners) {
       const name = owner === undefined ? "a server" : JSON.stringify(owner);
-      await this.expectRefusal(`a restore by ${name}`, async () => openBackup(BACKUP_NAMES.final(), owner, fileSystem));
+      await this.expectRefusal(`a restore by ${name}`, async () => openBackup(BACKUP_NAMES.final, owner, fileSystem));
     }
   }
 

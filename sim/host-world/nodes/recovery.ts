@@ -67,7 +67,7 @@ async function checkRoom(world: NodeContext): Promise<void> {
     const { id, volume } = host;
     // A node that met damage and started again, or has just joined, has not taken both.
     if (host.up === undefined || host.up.incarnation !== incarnations.get(host)) continue;
-    const snapshots = volume.count(/snapshot-\d+\.(image|snap)$/);
+    const snapshots = volume.count(/snapshot-\d+\.image$/);
     if (snapshots > MAX_SNAPSHOTS) world.violate("room", `node ${id} keeps ${snapshots} snapshots`);
     await checkLogSize(world, host, max);
   }

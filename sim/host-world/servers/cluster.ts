@@ -38,7 +38,7 @@ const KEPT_REVISIONS = 30;
 const RAISE_ONE_IN = 4;
 const MAX_SOURCE_LEAD = 1_000_000;
 /** The choices for which files survive the loss of a log. */
-const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.(image|snap)$/];
+const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.image$/];
 
 export interface ClusterPlan {
   /** Names the cluster in reports, and begins its values. */

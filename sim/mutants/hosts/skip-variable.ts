@@ -37,8 +37,6 @@ const ROWS: readonly (readonly [name: string, rule: string, title: string, file:
     "host/replica/state/deduplication.ts", "known === undefined && isOff", "false"],
   ["forgets-a-key", "An earlier key keeps its result while its command is off.", "while its bundle is active, also",
     "host/replica/state/deduplication.ts", "known === undefined && isOff", "isOff"],
-  ["keeps-the-old-record", "A record with a rule has format 3.", "would refuse",
-    "host/member/directory/record.ts", "if (skipRules !== undefined)", "if (false)"],
   ["keeps-the-old-snapshot", "A snapshot with a rule has a format of its own.", "would refuse",
     INTERPRETER, "Math.max(clusterVersion, SNAPSHOT_WITH_RULES)", "clusterVersion"],
   ["outlasts-its-bundle", "A command is off only while the faulty bundle is active.", "while its bundle is active, also",

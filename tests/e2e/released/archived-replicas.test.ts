@@ -13,6 +13,8 @@ import {
   type ReplicaOptions,
 } from "../../../host/index.js";
 import { loadBundle } from "../../../host/machine/bundle/load.js";
+import { operationsOf } from "../../../.js";
+import { NEWEST_CLUSTER_VERSION } from "../../../host/replica/state/cluster-version.js";
 import { BETTER_SQLITE, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { Archive } from "./archive.js";
 import { desk, hall, jobs, lottery, notes, offices, shelf, store } from "./archived-machines.js";
@@ -216,8 +218,10 @@ describe("2.0.0", () => {
       return replicas;
     }
     const replicas = await open(part, state);
-    // The files get their new names when the cluster version has risen.
-    await expect.poll(() => archive.snapshotExtensions(directory)).toEqual(["image"]);
+    expect(archive.snapshotExtensions(directory)).toEqual(["image"]);
+    const isUpgraded = (replica: Replica) =>
+      operationsOf(replica)["context"].interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION;
+    await expect.poll(() => replicas.every(isUpgraded), { timeout: 20_000 }).toBe(true);
     await proceed((input) => replicas[0]?.commands[command]?.(input), state.length);
     const later = await replicas[0]?.queries["all"]?.();
     await Promise.all(replicas.map((replica) => replica.stop()));

@@ -1,6 +1,5 @@
 /** The directories and backups of key-value servers and of a group host open intact, and take further writes. */
 
-import { writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { DiskSnapshotStore, GroupHost, GroupWal, TcpTransport } from "../../../host/index.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
@@ -163,12 +162,10 @@ it("0.2.0: a shared log keeps its groups, except the removed one", async () => {
   expect(await appendToGroups(new Archive("0.2.0"), ["new"])).toEqual([1, 2, 3, 4]);
 });
 
-it("2.0.0: a host of groups keeps the names of its snapshots until it gets the mark", async () => {
+it("2.0.0: a host of groups renames its snapshots, and restarts", async () => {
   const archive = new Archive("2.0.0");
-  await appendToGroups(archive, ["new"]);
   expect(archive.snapshotExtensions("groups")).toEqual(["snap"]);
-  writeFileSync(archive.path("groups/no-snap-files"), "");
-  await appendToGroups(archive, ["new", "marked"]);
+  await appendToGroups(archive, ["new"]);
   expect(archive.snapshotExtensions("groups")).toEqual(["image"]);
-  expect(await appendToGroups(archive, ["new", "marked", "renamed"])).toEqual([1, 2]);
+  expect(await appendToGroups(archive, ["new", "renamed"])).toEqual([1, 2]);
 });

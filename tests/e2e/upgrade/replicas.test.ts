@@ -1,6 +1,5 @@
 /** Replicas of the previous release beside those of this one, over TCP. */
 
-import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import * as present from "../../../host/index.js";
@@ -67,6 +66,4 @@ test.each(RELEASES)("replicas of $name upgrade, go back, and keep every command"
   await replace(2, present);
   expect(await addOnce(1)).toBe(once + 1);
   expect(alarms).toEqual([]);
-  const files = () => readdirSync(directory, { recursive: true, encoding: "utf8" });
-  await expect.poll(() => files().filter((name) => name.endsWith(".snap")), { timeout: 20_000 }).toEqual([]);
 });

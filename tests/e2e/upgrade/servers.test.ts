@@ -1,6 +1,5 @@
 /** Servers of the previous release beside those of this one, over TCP. */
 
-import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { readNodeRecord } from "../../../host/member/directory/node-record.js";
 import { ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
@@ -36,8 +35,6 @@ test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep ev
   await replace(3, "SIGTERM");
   await replace(1, "SIGKILL");
   await replace(2, "SIGTERM");
-  const files = () => ALL.flatMap((id) => readdirSync(cluster.data(id)));
-  await expect.poll(() => files().filter((name) => name.endsWith(".snap")), { timeout: 20_000 }).toEqual([]);
 });
 
 test.each(RELEASES)("a server of $name cannot join an upgraded cluster", async ({ older }) => {

@@ -1,6 +1,6 @@
 /** Things that happen to a member's computer: another address, lost or damaged files, a wrong program or clock. */
 
-import { snapshotIndex } from "../../../../host/storage/fs/snapshot-names.js";
+import { snapshotFile, snapshotIndex } from "../../../../host/storage/fs/snapshot-names.js";
 import { DIRECTORY } from "../../disk/directory.js";
 import { MixUps, OTHER_ID, OTHER_MACHINE } from "../../disk/mix-ups.js";
 import { Mount } from "../../disk/mount.js";
@@ -60,8 +60,7 @@ export async function damageSnapshot(task: Task): Promise<void> {
     const indexes = disk.list(DIRECTORY).flatMap((name) => snapshotIndex(name) ?? []);
     if (String(indexes.sort((one, other) => one - other)) !== String([older, newest])) return;
     world.log(`the snapshot of member ${host.id} at index ${newest} is damaged`);
-    const name = disk.list(DIRECTORY).find((each) => snapshotIndex(each) === newest);
-    const file = disk.open(`${DIRECTORY}/${name}`, "update");
+    const file = disk.open(snapshotFile(DIRECTORY, newest), "update");
     file.truncate(file.size() >> 1);
     await file.sync();
     file.close();

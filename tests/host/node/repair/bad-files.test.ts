@@ -1,7 +1,6 @@
 /** Files that are gone, cannot be opened, or take no writes. */
 
 import { expect, test } from "vitest";
-import { RENAME_MARK } from "../../../../host/storage/fs/snapshot-names.js";
 import { text } from "../../../support/memory-cluster.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";
 import { command, DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
@@ -56,7 +55,7 @@ test("a follower starts whichever of its files cannot be opened, and counts the 
   const [, follower] = await cluster.roles();
   await cluster.stop(follower);
   const intact = cluster.disk(follower).contents();
-  const isRead = (name: string) => !name.endsWith(".copy") && !name.endsWith(RENAME_MARK);
+  const isRead = (name: string) => !name.endsWith(".copy");
   for (const file of [...intact.keys()].filter(isRead)) {
     cluster.disks.set(follower, FaultyDisk.of(intact, 512));
     makeUnopenable(cluster.disk(follower), [file]);

@@ -17,8 +17,8 @@ import { never, shop } from "./shop.js";
 const FAULTY = "0123456789abcdef";
 const CORRECTED = "fedcba9876543210";
 const SKIPPED = { name: "CommandSkippedError" };
-/** Release 0.6.0 refuses a record and a snapshot with a later format than these, and ignores fields that it does not know. */
-const FORMATS_OF_0_6 = { record: 2, snapshot: 4 };
+/** Release 0.6.0 refuses a snapshot with a later format than this, and ignores fields that it does not know. */
+const SNAPSHOT_FORMAT_OF_0_6 = 4;
 
 const slowly = () => new Promise((done) => setTimeout(done, STALL_MS + 1000));
 const operationsOf = (replica: unknown) => (replica as RunningReplica).operations;
@@ -64,8 +64,9 @@ class Shop extends Bundled {
     }
   }
 
-  formats(): number[] {
-    return [...this.disks.values()].map(({ record }) => JSON.parse(record ?? "").format);
+  /** For each member, whether its record has a rule. */
+  haveRules(): boolean[] {
+    return [...this.disks.values()].map(({ record }) => "skipRules" in JSON.parse(record ?? "").facts);
   }
 }
 
@@ -85,7 +86,7 @@ it("a command is off while its bundle is active, also if only one member has the
   await cluster.restart(faulty, [], 1, 2);
   await cluster.start(faulty, 4, { contact: 1 });
   for (const id of [1, 2, 4]) await expect(cluster.add(id, "slow")).rejects.toMatchObject(SKIPPED);
-  expect(cluster.formats()).toEqual([3, 3, 3, 3]);
+  expect(cluster.haveRules()).toEqual([true, true, true, true]);
 
   await cluster.roll(
     cluster.release(CORRECTED, () => undefined),
@@ -119,7 +120,7 @@ it.each<[string, (id: number) => unknown, number, RegExp]>([
   await cluster.add(1, "last");
   expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "slow", "acknowledged", "last"]));
   expect(cluster.told).toMatch(notice);
-  expect(cluster.formats()).toEqual([1, 1, 1]);
+  expect(cluster.haveRules()).toEqual([false, false, false]);
 });
 
 it.each(["transactions", "outcomes"])("a slow command stays finished if a power failure takes the %s", async (lost) => {
@@ -206,22 +207,22 @@ it.each(["log", "transfer"])("a store gets past the entry only after the rule is
   await expect(cluster.add(3, "last")).rejects.toMatchObject(SKIPPED);
 });
 
-it("a release without rules would refuse the record and the snapshot with a rule, and none before", async () => {
+it("a release without rules would refuse the snapshot with a rule, and none before", async () => {
   const cluster = new Shop(1);
   const faulty = cluster.release(FAULTY);
-  const refusals = async () => {
+  const isRefused = async () => {
     const snapshot = operationsOf(cluster.member(1))["context"].queue.snapshotStream();
     const head = decodeData(await cluster.settle(new ByteReader(snapshot).value())) as { format: number };
     await snapshot.return?.();
-    return [Math.max(...cluster.formats()) > FORMATS_OF_0_6.record, head.format > FORMATS_OF_0_6.snapshot];
+    return head.format > SNAPSHOT_FORMAT_OF_0_6;
   };
   Object.assign(cluster.runtime, { maxClusterVersion: ClusterVersion.BUNDLES });
   await cluster.startAll(faulty, () => ({ skipValues: [`hang@${FAULTY}`, "add@1000.1"] }));
-  expect(await refusals()).toEqual([false, false]);
+  expect(await isRefused()).toBe(false);
   await cluster.stop(1);
   await cluster.stall(faulty);
   await cluster.restart(faulty, cluster.advice, 1);
-  expect(await refusals()).toEqual([true, true]);
+  expect(await isRefused()).toBe(true);
 });
 
 it("the timer of a command that is off rests", async () => {
@@ -250,7 +251,7 @@ it("a slow command that finishes after a peer has skipped it has no effect", asy
   await cluster.restart(machine, cluster.advice, 1);
   await cluster.sleep(6000);
   expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first"]));
-  expect([cluster.formats(), cluster.failures]).toEqual([[3, 3, 3], []]);
+  expect([cluster.haveRules(), cluster.failures]).toEqual([[true, true, true], []]);
 });
 
 it("a query and a timer's function are off on all members, and the variable keeps its earlier values", async () => {
@@ -275,7 +276,7 @@ it("a query and a timer's function are off on all members, and the variable keep
         code: "QUERY_SKIPPED",
       });
   expect(await cluster.add(2, "served")).toBe("served");
-  expect(cluster.formats()).toEqual([1, 1, 1]);
+  expect(cluster.haveRules()).toEqual([false, false, false]);
 });
 
 it("without bundles, the variable only causes a notice", async () => {

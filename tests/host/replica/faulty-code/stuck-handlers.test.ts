@@ -116,7 +116,7 @@ describe("a skip on one member", () => {
     for (const replica of [first, ...others, await cluster.start(machine, 4, { contact: 1 })]) {
       await expect(cluster.settle(replica.commands.add("slow", { key: "k" }))).rejects.toMatchObject(SKIPPED);
       expect(await cluster.settle(replica.queries.lines())).toEqual(["next"]);
-      expect(cluster.disks.get(replica.id)?.record).toMatch(new RegExp(`^{"format":2.*"skipped":{"${index}"`));
+      expect(cluster.disks.get(replica.id)?.record).toMatch(`"skipped":{"${index}"`);
     }
   });
 
@@ -126,6 +126,6 @@ describe("a skip on one member", () => {
     await skipOnFirst(cluster, machine);
     await cluster.start(machine, 1);
     await cluster.until(() => noticed(cluster, /which member 2 has applied: .*resync --from 1/).length > 0);
-    expect(cluster.disks.get(2)?.record).toMatch(/^{"format":1/);
+    expect(cluster.disks.get(2)?.record).not.toMatch('"skipped"');
   });
 });

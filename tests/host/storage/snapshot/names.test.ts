@@ -1,131 +1,116 @@
-/** The names of snapshot files: `.snap` while a member may go back to 2.0.0, and `.image` from then on. */
+/** Releases up to 2.0.0 have named snapshot files `*.snap`. Every start renames them, and readers open both names. */
 
-import { readdirSync, readFileSync } from "node:fs";
-import { extname, join } from "node:path";
+import { extname } from "node:path";
 import { describe, expect, test } from "vitest";
-import { DiskSnapshotStore, startReplica } from "../../../../host/index.js";
-import { RENAME_MARK, snapshotIndex } from "../../../../host/storage/fs/snapshot-names.js";
-import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { DiskSnapshotStore } from "../../../../host/index.js";
+import { DirectoryReader } from "../../../../host/member/directory/reader.js";
+import { isStorageFile } from "../../../../host/storage/file-names.js";
+import { snapshotFile, snapshotIndex } from "../../../../host/storage/fs/snapshot-names.js";
 import { GroupCluster, MEMBERS } from "../../groups/group-hosts.js";
 import { DIRECTORY, DiskCluster } from "../../node/repair/disk-cluster.js";
-import { journal } from "../../replica/machines.js";
-import { FaultyDisk } from "../faulty-disk.js";
+import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
-function extensionsIn(names: Iterable<string>): string[] {
-  return [...names].filter((name) => snapshotIndex(name.replace(/.*\//, "")) !== undefined).map(extname);
+function extensionsOn(disk: FaultyDisk): string[] {
+  const names = [...disk.names.keys()].filter((name) => snapshotIndex(name.replace(/.*\//, "")) !== undefined);
+  return names.map(extname).sort();
 }
 
 /** The disk as 2.0.0 would have left it. */
 function asEarlier(disk: FaultyDisk): FaultyDisk {
-  const files = [...disk.contents()].filter(([name]) => !name.endsWith(RENAME_MARK));
-  return FaultyDisk.of(new Map(files.map(([name, bytes]) => [name.replace(/\.image$/, ".snap"), bytes])));
-}
-
-function withMark(disk: FaultyDisk, directory: string): FaultyDisk {
-  return FaultyDisk.of(disk.contents().set(`${directory}/${RENAME_MARK}`, new Uint8Array(0)));
+  return FaultyDisk.of(
+    new Map([...disk.contents()].map(([name, bytes]) => [name.replace(/\.image$/, ".snap"), bytes])),
+  );
 }
 
 describe("a store", () => {
+  const storeOn = (disk: FaultyDisk) => new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
+
   async function keep(store: DiskSnapshotStore, index: number, byte = index): Promise<void> {
     const writer = store.begin({ index, term: 1 });
     await writer.write(Uint8Array.of(byte));
     await writer.commit();
   }
 
-  async function earlierStore(disk: FaultyDisk): Promise<DiskSnapshotStore> {
-    const store = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
-    store.names.impose("old");
+  /** A disk with the snapshots 1 to 3, each of which holds its index. */
+  async function earlierDisk(): Promise<FaultyDisk> {
+    const disk = new FaultyDisk();
+    const store = storeOn(disk);
     await store.open();
-    for (const index of [1, 2]) await keep(store, index);
-    return store;
+    for (const index of [1, 2, 3]) await keep(store, index);
+    return asEarlier(disk);
   }
 
-  test("renames its files while one is read, one is replaced and one is written", async () => {
-    const disk = new FaultyDisk(undefined, true);
-    const store = await earlierStore(disk);
-    store.read(1, 0, new Uint8Array(0));
-    await Promise.all([keep(store, 2, 9), keep(store, 3), store.names.renew()]);
-    expect(extensionsIn(disk.names.keys())).toEqual([".image", ".image", ".image"]);
-    for (const [at, byte] of [1, 9, 3].entries()) expect((await store.load(at + 1)).image).toEqual(Uint8Array.of(byte));
-  });
-
-  test("opens both names after an interrupted renaming, which the next start completes", async () => {
-    const disk = new FaultyDisk();
-    const store = await earlierStore(disk);
-    let renamings = 0;
-    disk.fault = (call) => (call === "rename" && ++renamings === 2 ? "EIO" : undefined);
-    await store.names.renew();
-    expect(extensionsIn(disk.names.keys()).sort()).toEqual([".image", ".snap"]);
-    const next = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
-    for (const index of await next.open()) expect((await next.load(index)).image).toEqual(Uint8Array.of(index));
-    await next.names.choose(false);
-    expect(extensionsIn(disk.names.keys())).toEqual([".image", ".image"]);
-  });
-
-  test("renames nothing while an older release would still open the directory", async () => {
-    const disk = new FaultyDisk();
-    const store = await earlierStore(disk);
-    await store.names.renew(Promise.reject(new Error("the disk is full")));
-    await keep(store, 3);
-    expect(extensionsIn(disk.names.keys())).toEqual([".snap", ".snap", ".snap"]);
-  });
-});
-
-describe("a plain node", () => {
-  const extensionsOf = (cluster: DiskCluster) => new Set(extensionsIn(cluster.disk(1).names.keys()));
-
-  async function restart(cluster: DiskCluster, change = (disk: FaultyDisk) => disk): Promise<Set<string>> {
-    await cluster.stop(1);
-    cluster.disks.set(1, change(cluster.disk(1)));
-    await cluster.start(1);
-    await cluster.write(1);
-    await cluster.snapshot(1);
-    return extensionsOf(cluster);
+  /** Starts a store, and returns the byte of each snapshot, oldest first. */
+  async function bytesOn(disk: FaultyDisk): Promise<number[]> {
+    const store = storeOn(disk);
+    const loaded = await Promise.all((await store.open()).toReversed().map((index) => store.load(index)));
+    return loaded.flatMap(({ image }) => [...image]);
   }
 
-  test("of a new cluster has the new names, also if it restarts before its first snapshot", async () => {
-    expect(await restart(await DiskCluster.with(2))).toEqual(new Set([".image"]));
-  });
-
-  test.each([0, 1])("that was upgraded with %d snapshots keeps the old names until it gets the mark", async (count) => {
-    const cluster = await DiskCluster.with(2);
-    if (count > 0) await cluster.snapshot(1);
-    expect(await restart(cluster, asEarlier)).toEqual(new Set([".snap"]));
-    expect(await restart(cluster, (disk) => withMark(disk, DIRECTORY))).toEqual(new Set([".image"]));
-  });
-
-  test("that is alone renames its files at once", async () => {
-    const cluster = await DiskCluster.with(2, { size: 1 });
-    await cluster.snapshot(1);
-    expect(await restart(cluster, asEarlier)).toEqual(new Set([".image"]));
-  });
-});
-
-test("an upgraded host of groups keeps the old names until it gets the mark, also for a new group", async () => {
-  const cluster = new GroupCluster(0);
-  const run = async (groups: readonly number[]) => {
-    await cluster.start(1);
-    for (const group of groups) {
-      const node = await cluster.add(cluster.member(1), group, { members: MEMBERS.slice(0, 1) });
-      await cluster.write(1, group, "a");
-      await node.snapshot();
+  test.each([0, 1, 2, 3])("loses nothing if the power fails after %d renamings", async (count) => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const disk = await earlierDisk();
+      let renamings = 0;
+      disk.fault = (call) => (call === "rename" && ++renamings > count ? "EIO" : undefined);
+      await storeOn(disk).open();
+      disk.crash(drawFrom(seed));
+      disk.fault = () => undefined;
+      expect(await bytesOn(disk)).toEqual([1, 2, 3]);
+      expect(extensionsOn(disk)).toEqual([".image", ".image", ".image"]);
     }
-    await cluster.stop(1);
-    return new Set(extensionsIn(cluster.disk(1).names.keys()));
-  };
-  expect(await run([1])).toEqual(new Set([".image"]));
-  cluster.disks.set(1, asEarlier(cluster.disk(1)));
-  expect(await run([1, 2])).toEqual(new Set([".snap"]));
-  cluster.disks.set(1, withMark(cluster.disk(1), "/groups"));
-  expect(await run([1, 2])).toEqual(new Set([".image"]));
+  });
+
+  test("that cannot rename its files reads, replaces and removes them under the old name", async () => {
+    const disk = await earlierDisk();
+    disk.fault = (call) => (call === "rename" ? "ENOSPC" : undefined);
+    expect(await bytesOn(disk)).toEqual([1, 2, 3]);
+    const store = storeOn(disk);
+    await store.open();
+    disk.fault = () => undefined;
+    await Promise.all([store.remove(1), keep(store, 2, 9), keep(store, 4)]);
+    expect(extensionsOn(disk)).toEqual([".image", ".snap", ".snap"]);
+    expect(await bytesOn(disk)).toEqual([9, 3, 4]);
+    expect(extensionsOn(disk)).toEqual([".image", ".image", ".image"]);
+  });
+
+  test("prefers the old name of an index that has both, because 2.0.0 has then run last", async () => {
+    const files = (await earlierDisk()).contents();
+    const disk = FaultyDisk.of(files.set(snapshotFile(DIRECTORY, 2), Uint8Array.of(0)));
+    expect(await bytesOn(disk)).toEqual([1, 2, 3]);
+    expect(extensionsOn(disk)).toEqual([".image", ".image", ".image"]);
+  });
 });
 
-test("a new replica has the new names, in a directory that 2.0.0 refuses", async () => {
-  const data = temporaryDirectory();
-  const replica = await startReplica(journal, { data });
-  await replica.commands.add("a");
-  await replica.node.snapshot();
-  await replica.stop();
-  expect(new Set(extensionsIn(readdirSync(data)))).toEqual(new Set([".image"]));
-  expect(JSON.parse(readFileSync(join(data, "replica.json"), "utf8"))).toMatchObject({ format: 4 });
+test("a member of a cluster renames its files at its start, and a reader leaves them as they are", async () => {
+  const cluster = await DiskCluster.with(2);
+  await cluster.snapshot(1);
+  await cluster.stop(1);
+  const disk = asEarlier(cluster.disk(1));
+  const before = disk.contents();
+  const reader = await DirectoryReader.openLocked(DIRECTORY, disk.mount());
+  await reader.close();
+  expect([reader.snapshots.length, [...reader.damage], disk.contents()]).toEqual([1, [], before]);
+  cluster.disks.set(1, disk);
+  await cluster.start(1);
+  expect(extensionsOn(disk)).toEqual([".image"]);
+});
+
+test("a host of groups renames the files of each group that it adds", async () => {
+  const cluster = new GroupCluster(0);
+  const add = (group: number) => cluster.add(cluster.member(1), group, { members: MEMBERS.slice(0, 1) });
+  await cluster.start(1);
+  for (const group of [1, 2]) {
+    const node = await add(group);
+    await cluster.write(1, group, "a");
+    await node.snapshot();
+  }
+  await cluster.stop(1);
+  cluster.disks.set(1, asEarlier(cluster.disk(1)));
+  await cluster.start(1);
+  for (const group of [1, 2]) await add(group);
+  expect(extensionsOn(cluster.disk(1))).toEqual([".image", ".image"]);
+});
+
+test("the empty file that 3.0.0 has left is not taken for an operator's", () => {
+  expect(isStorageFile("no-snap-files")).toBe(true);
 });
