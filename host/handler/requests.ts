@@ -99,7 +99,7 @@ export function refusePreconditions({ headers, method }: HttpRequest): void {
     throw badRequest("If-Match and If-None-Match do not apply to calls: compare in the command");
 }
 
-/** Parses a `Batch` or a `BoundBatch`. */
+/** Parses a `Batch`, or `{ callerId, batch }`, whose commands must run only for that caller. */
 export function parseBatch(body: unknown): Batch & { readonly callerId: string | undefined } {
   const { batch = body, callerId } = Object(body) as Record<string, unknown>;
   const { commands, lowest, session, wantsCallerId } = Object(batch) as Record<string, unknown>;

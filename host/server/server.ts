@@ -6,7 +6,6 @@
 import { MemoryBudget } from "../base/memory-budget.js";
 import { KvMachine, type KvResult } from "../kv/machine.js";
 import { SLABS } from "../kv/mvcc/slabs.js";
-import { RAISE_VERSION } from "../kv/request.js";
 import type { ClusterContext } from "../member/context.js";
 import { decisionsIn } from "../member/directory/record.js";
 import { GatedTransport } from "../member/gate.js";
@@ -251,7 +250,6 @@ export class Server {
       id,
       cluster,
       identity: () => this.identity,
-      isUpgraded: () => this.#persistence.record.version >= RAISE_VERSION,
       listen,
       credentials: this.tls.accepting,
       tlsMode,

@@ -47,7 +47,7 @@ export const memberStatusSchema = v.looseObject({
   ...raftStatusEntries,
   snapshotIndex: v.optional(count),
   snapshotActivity: text,
-  /** Boards, and members before release 3.0, lack these three. */
+  /** Boards lack these three. */
   release: text,
   clusterVersion: v.optional(count),
   tlsMode: text,

@@ -153,15 +153,10 @@ function withNodeName(reason: string): string {
 
 /** A line for each combination of a release, a cluster version and a TLS mode. Scripts read the table's columns. */
 function upgradeText(asked: readonly Asked[]): string[] {
-  if (asked.every(({ status }) => status?.release === undefined)) return [];
   const nodes = new Map<string, number[]>();
   for (const { id, status } of asked) {
-    if (status === undefined) continue;
-    const { clusterVersion, release, tlsMode } = status;
-    const text =
-      release === undefined
-        ? "no release is reported, as by a board or a release before 3.0"
-        : `release ${release}, cluster version ${clusterVersion}, TLS mode ${tlsMode}`;
+    if (status?.release === undefined) continue;
+    const text = `release ${status.release}, cluster version ${status.clusterVersion}, TLS mode ${status.tlsMode}`;
     nodes.set(text, [...(nodes.get(text) ?? []), id]);
   }
   return [...nodes].map(([text, ids]) => `on ${nameNodes(ids)}: ${text}`);

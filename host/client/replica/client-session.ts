@@ -214,8 +214,7 @@ export class ClientSession {
       // The member advises a new key, with which the command could take effect twice.
       const mayBeOwnKey = reply.error === "key reused" && pending.openAttempts > 0;
       const message = mayBeOwnKey ? "its key is in use, perhaps by an earlier attempt of this call" : reply.message;
-      const failure = { ...reply, message };
-      const error = errorOf(pending.login?.explain(failure) ?? failure) as Error;
+      const error = errorOf({ ...reply, message }) as Error;
       // The command may have changed the login, and a browser may have sent it again. A page still needs the status.
       if (this.endpoints.mayResend && !isConstant(reply)) Object.assign(error, { definite: false });
       this.#refuse(pending, reply, error);

@@ -10,14 +10,12 @@
 
 import type { Endpoints, RequestHeaders } from "./endpoints.js";
 import { Login, withinAttempt } from "./login.js";
-import type { Batch, BoundBatch, Failure, Reply } from "./protocol.js";
+import type { Batch, Failure, Reply } from "./protocol.js";
 
 /** The most logins whose callers a client remembers. */
 const MAX_KNOWN_CALLERS = 1024;
 
-type State =
-  | { readonly name: "first" | "renewing" }
-  | { readonly name: "renewed"; readonly callerId: string; readonly refusal: Failure };
+type State = { readonly name: "first" | "renewing" } | { readonly name: "renewed"; readonly callerId: string };
 
 export class CommandLogin {
   /** Equal for two logins whose commands may share a request. While the headers are unknown, it equals no other. */
@@ -48,8 +46,8 @@ export class CommandLogin {
     return this.id === this;
   }
 
-  /** The body for a batch of this login's commands. */
-  bodyOf(batch: Batch): Batch | BoundBatch {
+  /** The body for a batch of this login's commands. With `callerId`, they run only for that caller. */
+  bodyOf(batch: Batch): Batch | { readonly callerId: string; readonly batch: Batch } {
     if (this.#state.name === "renewed") return { callerId: this.#state.callerId, batch };
     return this.callerIds.has(this.id) ? batch : { ...batch, wantsCallerId: true };
   }
@@ -73,15 +71,10 @@ export class CommandLogin {
     this.#state = { name: "renewing" };
     return withinAttempt(this.endpoints, this.#present.read()).then((headers) => {
       if (headers === undefined || JSON.stringify(headers) === this.id) return false;
-      this.#state = { name: "renewed", callerId, refusal };
+      this.#state = { name: "renewed", callerId };
       this.id = JSON.stringify([headers, callerId]);
       this.headers = Promise.resolve(headers);
       return true;
     });
-  }
-
-  /** The failure to report. A member that cannot check the caller calls the batch malformed, which would mislead. */
-  explain(failure: Failure): Failure {
-    return this.#state.name === "renewed" && failure.error === "bad request" ? this.#state.refusal : failure;
   }
 }

@@ -56,15 +56,6 @@ export interface Batch {
   readonly wantsCallerId?: true;
 }
 
-/**
- * A batch whose commands must run only for this caller. It is not a further field of {@link Batch}, so that a member
- * that cannot check the caller refuses it.
- */
-export interface BoundBatch {
-  readonly callerId: string;
-  readonly batch: Batch;
-}
-
 export interface Failure {
   readonly status: number;
   /** A short name of the error, for programs. */

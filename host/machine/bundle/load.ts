@@ -24,6 +24,7 @@ interface Outside {
   meta(path: string): { url: string; filename: string; dirname: string; resolve(specifier: string): string };
   /** Replaces `Date`, `Math` and `crypto` for one use; see rewrite.ts. */
   standIn<Value>(value: Value): Value;
+  /** The same function, under the name that bundles of 3.0.0 call too. */
   guard<Value>(value: Value): Value;
   checkPool(): void;
 }

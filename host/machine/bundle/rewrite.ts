@@ -6,11 +6,10 @@
  *   const { now } = clock     ... = stand(clock)
  *   new Kind()                new (stand(Kind))()    also with spread arguments
  *   Date(), extends Date      stand(Date)            also Date[key], Math[key] and Reflect.construct(Date, ...)
- *   source.randomBytes        guard(source).randomBytes    also the others of unpinned.ts, and `format` of a date
+ *   source.randomBytes        stand(source).randomBytes    also the others of unpinned.ts, and `format` of a date
  *   if (pool is used up)      if ((checkPool(), pool is used up))
  *
- * `stand` returns all other objects unchanged. So it also serves a `Date` that has come through a parameter. `guard` is
- * the same function under a name that the loader of 2.0.0 lacks: its stand-ins cannot call these methods.
+ * `stand` returns all other objects unchanged. So it also serves a `Date` that has come through a parameter.
  */
 
 import type { AnyNode } from "#included/javascript-parser";
@@ -22,12 +21,8 @@ import { keyOfMember, type MemberExpression, SyntaxTree } from "./syntax.js";
 import { ALWAYS_RANDOM } from "./unpinned.js";
 
 const STAND = "__metalraftStandIn";
-const GUARD = "__metalraftGuard";
 const CHECK_POOL = "__metalraftCheckPool";
-/** A loader without stand-ins belongs to a cluster that pins nothing yet, so all its members use the real functions. */
-const PRELUDE = Object.entries({ standIn: STAND, guard: GUARD, checkPool: CHECK_POOL })
-  .map(([field, name]) => ` const ${name} = __outside.${field} ?? ((value) => value);`)
-  .join("");
+const PRELUDE = ` const { standIn: ${STAND}, checkPool: ${CHECK_POOL} } = __outside;`;
 /** Matches each mention that can lead to a pinned function, unlike `new Date(time)`, `Date.UTC` or `Math.max`. */
 const MAY_NEED_PIN =
   /(?<!instanceof |new )\bDate\b(?!\.(UTC|parse|prototype)\b)|\bnew Date\b(?!\([^.)])|\bMath\b(?!\.(?!random\b))|\brandomUUID\b/;
@@ -55,8 +50,7 @@ export function rewriteForPins(code: string): string | undefined {
   // The inner parentheses keep a sequence together, and the outer ones keep `new` from taking the call.
   const wrappers = [
     ...around(guarded.length === 0 ? [] : findPoolChecks(tree, code), `(${CHECK_POOL}(), (`, "))"),
-    ...around(pinned, `(${STAND}((`, ")))"),
-    ...around(refused, `(${GUARD}((`, ")))"),
+    ...around([...pinned, ...refused], `(${STAND}((`, ")))"),
   ];
   // Of two expressions that begin at one place, the longer one contains the other.
   wrappers.sort((a, b) => b.node.end - a.node.end);

@@ -5,8 +5,6 @@ import { type BoardIdentityStore, finalOrNone } from "../../transport/udp/identi
 
 /** A node's durable record of its cluster's identity and version. With boards, `identity` is the `boardIdentity`. */
 export interface ClusterRecord extends IdentityStore, BoardIdentityStore {
-  /** The cluster version that was kept last; 0 for none. */
-  readonly version: number;
   /** Makes older releases, which lack this cluster version, refuse the data directory. Durable when it resolves. */
   keepVersion(version: number): Promise<void>;
 }
@@ -14,7 +12,6 @@ export interface ClusterRecord extends IdentityStore, BoardIdentityStore {
 /** The record of a server without a data directory. */
 export class MemoryClusterRecord implements ClusterRecord {
   boardIdentity = 0;
-  version = 0;
 
   constructor(public identity: bigint) {}
 
@@ -27,7 +24,5 @@ export class MemoryClusterRecord implements ClusterRecord {
     this.identity = BigInt(finalOrNone(identity));
   }
 
-  async keepVersion(version: number): Promise<void> {
-    this.version = Math.max(this.version, version);
-  }
+  async keepVersion(): Promise<void> {}
 }

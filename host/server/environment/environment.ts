@@ -38,8 +38,6 @@ export interface PeerNetworkOptions {
   readonly cluster: bigint;
   /** The cluster's identity as far as this node knows it. Connections check it with `checkCluster`. */
   readonly identity: () => bigint;
-  /** Whether the cluster has a version that releases up to 2.0.0 lack. */
-  readonly isUpgraded?: () => boolean;
   /** The address for Raft; undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
   readonly credentials: Credentials | undefined;

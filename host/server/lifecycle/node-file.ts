@@ -25,10 +25,6 @@ export class NodeFile implements ClusterRecord {
     return this.own.transport === "udp" ? BigInt(finalOrNone(this.boardIdentity)) : this.#identity;
   }
 
-  get version(): number {
-    return this.#recorded.clusterVersion ?? 0;
-  }
-
   get boardIdentity(): number {
     return this.#recorded.boardIdentity ?? 0;
   }

@@ -44,13 +44,12 @@ function withoutPeers(options: PeerNetworkOptions): PeerNetwork {
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, identity, insecure, isUpgraded, onNotice, tlsMode } = options;
+  const { addressOf, cluster, credentials, id, identity, insecure, onNotice, tlsMode } = options;
   const transport = new MemberTransport(
     {
       id,
       cluster,
       identity,
-      isUpgraded,
       host,
       port,
       onNotice,

@@ -14,7 +14,15 @@ import { verifyNodeId } from "../tls/node-name.js";
 import { describeDistrust, isEncrypted } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
-import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES, PROBE_NUMBER } from "./hello.js";
+import {
+  checkHello,
+  encodeHello,
+  type Hello,
+  ITSELF,
+  MAX_HELLO_BYTES,
+  PROBE_NUMBER,
+  PROTOCOL_VERSION,
+} from "./hello.js";
 import { PacedSocket } from "./paced-socket.js";
 import type { Batch } from "./send-queue.js";
 import type { Ranked } from "./tie-break.js";
@@ -31,6 +39,8 @@ const FAREWELL = encodeFrame(FRAME_KIND.farewell, NOTHING);
 export interface Ending {
   readonly kind: NoticeKind;
   readonly reason: string;
+  /** Whether the peer hung up after a hello that 2.0.0 could have sent, without another frame (hello.ts). */
+  readonly mayBeTooOld?: boolean;
 }
 
 /** Manages a connection until both hellos have been exchanged. */
@@ -73,6 +83,7 @@ export class Connection implements Ranked {
   /** The number of this node's hello on this connection; 0 until it is sent. */
   #ownNumber = 0n;
   #peer: Hello | undefined;
+  #mayBeTooOld = false;
   /** Limits the time for the hellos, for pings, or for draining, depending on the state. */
   #timer: NodeJS.Timeout;
   /** The error that the socket reported. */
@@ -192,6 +203,7 @@ export class Connection implements Ranked {
   #receive(kind: number, payload: Uint8Array): void {
     const known = this.#peer !== undefined;
     const empty = payload.length === 0;
+    this.#mayBeTooOld = false;
     if (known && kind === FRAME_KIND.message) {
       this.#context.stats.messagesIn += 1;
       this.#context.events.message(payload);
@@ -237,6 +249,7 @@ export class Connection implements Ranked {
     }
     this.#owner = owner;
     this.#peer = hello;
+    this.#mayBeTooOld = hello.version < PROTOCOL_VERSION;
     this.#state = "open";
     this.#decoder.maxPayloadBytes = limits.maxMessageBytes;
     clearTimeout(this.#timer);
@@ -296,7 +309,8 @@ export class Connection implements Ranked {
 
   /** Why the socket has closed. */
   #closing(): Ending | undefined {
-    if (this.#state === "open") return { kind: "disconnected", reason: this.#error ?? "closed the connection" };
+    if (this.#state === "open")
+      return { kind: "disconnected", reason: this.#error ?? "closed the connection", mayBeTooOld: this.#mayBeTooOld };
     if (this.#state === "leaving" || !this.dialled) return undefined;
     const distrust = describeDistrust(this.#socket);
     if (distrust !== undefined) return { kind: "refused", reason: distrust };

@@ -12,11 +12,9 @@
  *
  * Incarnation and number decide the order of the connections between two nodes (tie-break.ts).
  *
- * A node sends version 4 once it knows the identity, and accepts both versions. The members of a new cluster, and a node
- * that joins, do not know it yet.
- *
- * Version 5 is the same as version 4. It only keeps out releases up to 2.0.0, which would skip requests of a server's
- * log that they do not know.
+ * A node sends version 5, with the identity 0 until it knows the real one. Release 3.0.0 accepts that, and sends version
+ * 3, 4 or 5. Release 2.0.0 sends version 3 or 4 too, so its hello does not give it away. But it refuses version 5, and
+ * that keeps it out.
  */
 
 import type { NodeId } from "../../traits/transport.js";
@@ -24,19 +22,21 @@ import { checkCluster, NO_IDENTITY, withClusterHint } from "../cluster-identity.
 
 export { formatCluster, otherCluster } from "../cluster-identity.js";
 
-/** The version of everything after the hello: the kinds of frames and their order. */
-export const PROTOCOL_VERSION = 3;
+/** The version that this release sends. From version 3 on, everything after the hello is the same. */
+export const PROTOCOL_VERSION = 5;
 /** The longest hello payload that is read. It leaves room for later versions, which can then at least state their
  * version. */
 export const MAX_HELLO_BYTES = 64;
 /** The number of a hello that only asks for the peer's. It opens no connection, so it replaces none. */
 export const PROBE_NUMBER = 0n;
 
-/** The version of a hello with the identity of the cluster. Everything after the hello is as in version 3. */
-const IDENTIFIED_VERSION = 4;
-const UPGRADED_VERSION = 5;
-const HELLO_BYTES = 32;
-const IDENTIFIED_HELLO_BYTES = 40;
+const HELLO_BYTES = 40;
+/** The length of a hello, for each version that is accepted. */
+const BYTES_BY_VERSION = new Map([
+  [3, 32],
+  [4, HELLO_BYTES],
+  [PROTOCOL_VERSION, HELLO_BYTES],
+]);
 
 /** A node's identity, as every hello states it. */
 export interface Identity {
@@ -51,24 +51,19 @@ export interface Identity {
 export interface Hello extends Identity {
   /** The sequence number of this hello among all that the sender's incarnation has sent. */
   readonly number: bigint;
-  /** The cluster's identity. It is left out while the sender does not know it. */
+  /** The cluster's identity. It is 0, or left out, while the sender does not know it. */
   readonly clusterIdentity?: bigint;
-  /** Whether a sender with an identity keeps out the releases up to 2.0.0. */
-  readonly isUpgraded?: boolean | undefined;
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
-  const { clusterIdentity = NO_IDENTITY } = hello;
-  const isIdentified = clusterIdentity !== NO_IDENTITY;
-  const bytes = new Uint8Array(isIdentified ? IDENTIFIED_HELLO_BYTES : HELLO_BYTES);
+  const bytes = new Uint8Array(HELLO_BYTES);
   const view = new DataView(bytes.buffer);
-  const identifiedVersion = hello.isUpgraded === true ? UPGRADED_VERSION : IDENTIFIED_VERSION;
-  view.setUint32(0, isIdentified ? identifiedVersion : hello.version, true);
+  view.setUint32(0, hello.version, true);
   view.setUint32(4, hello.sender, true);
   view.setBigUint64(8, hello.cluster, true);
   view.setBigUint64(16, hello.incarnation, true);
   view.setBigUint64(24, hello.number, true);
-  if (isIdentified) view.setBigUint64(HELLO_BYTES, clusterIdentity, true);
+  view.setBigUint64(32, hello.clusterIdentity ?? NO_IDENTITY, true);
   return bytes;
 }
 
@@ -83,21 +78,19 @@ export function checkHello(own: Identity, payload: Uint8Array, ownIdentity = NO_
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < 4) return `sent a hello of ${payload.length} bytes`;
   const version = view.getUint32(0, true);
-  const isIdentified = version === IDENTIFIED_VERSION || version === UPGRADED_VERSION;
-  if (version !== own.version && !isIdentified) {
+  const length = BYTES_BY_VERSION.get(version);
+  if (length === undefined) {
     return `speaks protocol version ${version}, this node version ${own.version}: run the same release on both`;
   }
-  const length = isIdentified ? IDENTIFIED_HELLO_BYTES : HELLO_BYTES;
   if (payload.length !== length) return `sent a hello of ${payload.length} bytes instead of ${length}`;
   const sender = view.getUint32(4, true);
   const cluster = view.getBigUint64(8, true);
-  const identity = isIdentified ? view.getBigUint64(HELLO_BYTES, true) : NO_IDENTITY;
+  const identity = length === HELLO_BYTES ? view.getBigUint64(32, true) : NO_IDENTITY;
   const foreign = checkCluster({ cluster: own.cluster, identity: ownIdentity }, { cluster, identity });
   if (foreign !== undefined) return withClusterHint(foreign);
   if (sender === 0) return "says it is node 0; ids begin at 1";
   const incarnation = view.getBigUint64(16, true);
   if (sender === own.sender && incarnation === own.incarnation) return ITSELF;
   if (sender === own.sender) return `says it is node ${sender}, as this node does: an id belongs to one node only`;
-  const hello = { version, sender, cluster, incarnation, number: view.getBigUint64(24, true) };
-  return isIdentified ? { ...hello, clusterIdentity: identity } : hello;
+  return { version, sender, cluster, incarnation, number: view.getBigUint64(24, true), clusterIdentity: identity };
 }

@@ -22,6 +22,13 @@ import type { Hello } from "./hello.js";
 import { type Batch, SendQueue } from "./send-queue.js";
 import { crossed, takesOver } from "./tie-break.js";
 
+const TOO_OLD: Ending = {
+  kind: "refused",
+  reason:
+    "the node there hangs up right after the hellos, as releases up to 2.0.0 do. If it runs one, upgrade through 3.0.0: " +
+    "install 3.0.0 on this node and on all others, one at a time, before you install this release",
+};
+
 export class Link implements ConnectionGreeter, ConnectionOwner {
   /** The round trip of the last ping, in ms; undefined before the first. */
   roundTrip: number | undefined;
@@ -55,6 +62,8 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
   #overflowing = false;
   /** The reason to report the peer as unreachable to the core, which must not be called from inside `send`. */
   #hint: string | undefined;
+  /** The incarnation of the peer that has last hung up as 2.0.0 does. */
+  #hungUp: bigint | undefined;
 
   /** @param unused is called when there is neither a connection nor an address to open one */
   constructor(peer: NodeId, context: TcpContext, unused: () => void) {
@@ -198,8 +207,16 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     }
     this.#redial();
     if (ending === undefined) return;
-    this.#gate.tell(ending.kind, `${this.#name(connection)}: ${ending.reason}`, this.#peer);
-    if (this.#active === undefined) this.#tellUnreachable(ending.reason);
+    const { kind, reason } = ending.mayBeTooOld === true && this.#hangsUpAgain(connection) ? TOO_OLD : ending;
+    this.#gate.tell(kind, `${this.#name(connection)}: ${reason}`, this.#peer);
+    if (this.#active === undefined) this.#tellUnreachable(reason);
+  }
+
+  /** A peer of 3.0.0 may stop at that moment too, but only once. A link without an address sees no second time. */
+  #hangsUpAgain({ peerIncarnation }: Connection): boolean {
+    const isRepeated = this.#hungUp === peerIncarnation;
+    this.#hungUp = peerIncarnation;
+    return isRepeated || this.#address === undefined;
   }
 
   /** Reports a connection that is new, leads to a new process of the peer, or follows one that the peer gave up. */

@@ -42,10 +42,7 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
    * `cluster` is.
    */
   readonly identity?: (() => bigint) | undefined;
-  /**
-   * Whether releases up to 2.0.0 must refuse this node's connections (hello.ts).
-   * @internal
-   */
+  /** @deprecated Has no effect: releases up to 2.0.0 always refuse this node's connections. */
   readonly isUpgraded?: (() => boolean) | undefined;
   /** Name or address of the interface to listen on, an IPv6 address without brackets. "0.0.0.0" or "::" for all. */
   readonly host: string;
@@ -133,7 +130,6 @@ export class TcpTransport implements Transport {
         ...identity,
         number: ++hellos,
         clusterIdentity: options.identity?.() ?? NO_IDENTITY,
-        isUpgraded: options.isUpgraded?.(),
       }),
       connect: this.#dialer.connect,
       limits,

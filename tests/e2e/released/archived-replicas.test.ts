@@ -13,7 +13,7 @@ import {
   type ReplicaOptions,
 } from "../../../host/index.js";
 import { loadBundle } from "../../../host/machine/bundle/load.js";
-import { operationsOf } from "../../../.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
 import { NEWEST_CLUSTER_VERSION } from "../../../host/replica/state/cluster-version.js";
 import { BETTER_SQLITE, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { Archive } from "./archive.js";
@@ -219,8 +219,8 @@ describe("2.0.0", () => {
     }
     const replicas = await open(part, state);
     expect(archive.snapshotExtensions(directory)).toEqual(["image"]);
-    const isUpgraded = (replica: Replica) =>
-      operationsOf(replica)["context"].interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION;
+    const isUpgraded = (replica: unknown) =>
+      (replica as RunningReplica).operations["context"].interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION;
     await expect.poll(() => replicas.every(isUpgraded), { timeout: 20_000 }).toBe(true);
     await proceed((input) => replicas[0]?.commands[command]?.(input), state.length);
     const later = await replicas[0]?.queries["all"]?.();

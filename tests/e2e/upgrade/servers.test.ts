@@ -37,12 +37,13 @@ test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep ev
   await replace(2, "SIGTERM");
 });
 
-test.each(RELEASES)("a server of $name cannot join an upgraded cluster", async ({ older }) => {
+test.each(RELEASES)("a server of $name joins a cluster of this release", async ({ older }) => {
   const cluster = await ServeCluster.growing();
   await cluster.start(1);
   await eventually("the identity", () => readNodeRecord(cluster.data(1))?.identity);
   await cluster.start(2, older);
-  const add = ["add", cluster.member(2), "--node", `127.0.0.1:${cluster.port(1)}`, "--timeout", "2"];
-  expect(await runCli(add)).toMatchObject({ code: 1 });
-  await cluster.logs(2, "speaks protocol version 5");
+  expect(await runCli(["add", cluster.member(2), "--node", `127.0.0.1:${cluster.port(1)}`])).toMatchObject({ code: 0 });
+  const kept = new Kept(cluster);
+  await kept.write("key", "value");
+  await kept.expectOn([1, 2]);
 });

@@ -46,12 +46,12 @@ describe("addresses", () => {
 });
 
 describe("hello", () => {
-  const own: Hello = { version: 1, sender: 1, cluster: 42n, incarnation: 5n, number: 6n };
+  const own: Hello = { version: 5, sender: 1, cluster: 42n, incarnation: 5n, number: 6n, clusterIdentity: 0n };
   const from = (changes: Partial<Hello>) => checkHello(own, encodeHello({ ...own, sender: 2, ...changes }));
 
   it("lets a peer of the same cluster and version in", () => {
     const most = 0xffffffffffffffffn;
-    const peer = { version: 1, sender: 0xffffffff, cluster: most, incarnation: most, number: most - 1n };
+    const peer = { ...own, sender: 0xffffffff, cluster: most, incarnation: most, number: most - 1n };
     expect(checkHello({ ...own, cluster: peer.cluster }, encodeHello(peer))).toEqual(peer);
   });
 
@@ -60,17 +60,20 @@ describe("hello", () => {
     expect(checkHello(own, shifted)).toEqual({ ...own, sender: 3 });
   });
 
-  it("has version 5 in an upgraded cluster of servers, which 2.0.0 refuses", () => {
-    const hello = encodeHello({ ...own, sender: 3, clusterIdentity: 7n, isUpgraded: true });
-    expect(hello[0]).toBe(5);
-    expect(checkHello(own, hello, 7n)).toMatchObject({ sender: 3, clusterIdentity: 7n });
+  it.each([
+    [3, 32, 0n],
+    [4, 40, 7n],
+    [5, 40, 7n],
+  ])("accepts version %d, as release 3.0.0 sends it", (version, bytes, clusterIdentity) => {
+    const peer = { ...own, version, sender: 3, clusterIdentity };
+    expect(checkHello(own, encodeHello(peer).subarray(0, bytes), 7n)).toEqual(peer);
   });
 
   it("says both values where they differ", () => {
     expect(from({ cluster: 43n })).toMatch(
       /belongs to cluster 0x000000000000002b, this node to cluster 0x000000000000002a/,
     );
-    expect(from({ version: 9 })).toMatch(/speaks protocol version 9, this node version 1/);
+    expect(from({ version: 9 })).toMatch(/speaks protocol version 9, this node version 5/);
   });
 
   it("says the version of a longer hello of the future, and of a shorter one", () => {
@@ -83,7 +86,7 @@ describe("hello", () => {
     expect(from({ sender: 0 })).toMatch(/node 0/);
     expect(from({ sender: 1, incarnation: own.incarnation + 1n })).toMatch(/node 1, as this node does/);
     expect(from({ sender: 1 })).toBe(ITSELF);
-    expect(checkHello(own, encodeHello(own).subarray(0, 31))).toBe("sent a hello of 31 bytes instead of 32");
+    expect(checkHello(own, encodeHello(own).subarray(0, 31))).toBe("sent a hello of 31 bytes instead of 40");
     expect(checkHello(own, new Uint8Array(3))).toBe("sent a hello of 3 bytes");
   });
 });

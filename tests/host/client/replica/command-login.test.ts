@@ -4,7 +4,6 @@ import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, type Fetch, NotAppliedError } from "../../../../host/client/replica/index.js";
 import { callHandler, defineMachine, startReplica } from "../../../../host/index.js";
-import { decodeData, encodeData } from "../../../../host/machine/codec.js";
 
 const shop = defineMachine({
   name: "shop",
@@ -23,8 +22,6 @@ describe.each(["a page", "a server"])("in %s", (place) => {
       token: "ada 1",
       expired: new Set<string>(),
       proxy: "up" as "up" | "down" | "loses a reply, and the token expires",
-      /** Whether the member is of a release that does not know a batch for one caller. */
-      isOld: false,
       requests: 0,
     };
     const handler = callHandler(replica, {
@@ -39,12 +36,7 @@ describe.each(["a page", "a server"])("in %s", (place) => {
       const { proxy } = site;
       site.requests++;
       if (proxy === "down") return new Response(null, { status: 502 });
-      let { body } = init;
-      if (site.isOld && body.length > 0) {
-        const { commands, lowest, session } = decodeData(body) as Record<string, unknown>;
-        body = new Uint8Array(encodeData({ commands, lowest, session }));
-      }
-      const response = await handler(new Request(url, { ...init, body }));
+      const response = await handler(new Request(url, init));
       if (proxy === "up") return response;
       Object.assign(site, { proxy: "down" }).expired.add(site.token);
       return new Response(null, { status: 502 });
@@ -81,14 +73,12 @@ describe.each(["a page", "a server"])("in %s", (place) => {
   });
 
   it.each([
-    ["the next user's token", "bob 1", true, false, "the login has changed"],
-    ["a token that it cannot compare", "ada 2", false, false, "log in"],
-    ["a member that cannot compare", "bob 1", true, true, "log in"],
-    ["the same token", "ada 1", true, false, "log in"],
-  ])("fails if the first token has expired, and it has %s", async (_, token, isKnown, isOld, reason) => {
+    ["the next user's token", "bob 1", true, "the login has changed"],
+    ["a token that it cannot compare", "ada 2", false, "log in"],
+    ["the same token", "ada 1", true, "log in"],
+  ])("fails if the first token has expired, and it has %s", async (_, token, isKnown, reason) => {
     const { buy, buyWhile, sales, site } = await start();
     if (isKnown) await buy("tea");
-    site.isOld = isOld;
     site.expired.add("ada 1");
     expect(await buyWhile("down", token, "jam")).toMatchObject([{ message: expect.stringContaining(reason) }]);
     expect(await sales()).toEqual(isKnown ? ["ada: tea"] : []);

@@ -1,9 +1,10 @@
 /** From cluster version 7, a bundle's handlers cannot draw random values that the log does not fix. */
 
 import { cpSync } from "node:fs";
-import { createRequire } from "node:module";
 import { expect, it, onTestFinished } from "vitest";
 import { type Machine, startReplica } from "../../../../host/index.js";
+import { bundleOf, CODE, exportBundle, readBundle } from "../../../../host/machine/bundle/format.js";
+import { loadBundle } from "../../../../host/machine/bundle/load.js";
 import { Pin } from "../../../../host/machine/pin.js";
 import { ClusterVersion, rulesOf } from "../../../../host/replica/state/cluster-version.js";
 import { makeProject } from "../../../support/processes/example.js";
@@ -121,9 +122,9 @@ sharedByTests(async (lifetime) => {
   ({ bundle, machine } = await project.buildQuickly());
 });
 
-const run = async (form: string, pin?: Pin, { commands } = machine) => {
+const run = async (form: string, pin?: Pin, { commands, withPin } = machine) => {
   const call = () => commands[form]?.({ items: [] }, undefined, undefined as never);
-  return pin === undefined ? call() : machine.withPin?.(pin, call);
+  return pin === undefined ? call() : withPin?.(pin, call);
 };
 
 it.each(REFUSED)("refuses %s, also after a use outside of commands and in an older entry", async (form) => {
@@ -143,14 +144,14 @@ it.each(FORMATS)("pins %s, except in an older entry", async (form) => {
   expect(await run(form, newPin(false))).not.toContain("2001");
 });
 
-it("runs under a loader that knows no guards", async () => {
-  const require = createRequire(import.meta.url);
-  const { list } = await require(`${bundle}/machine.cjs`)({
-    require: (name: string) => (name.startsWith("metalraft") ? { defineMachine: Object } : require(name)),
-    meta: () => import.meta,
-  });
-  for (const form of [...REFUSED, ...ALLOWED])
-    await expect(run(form, undefined, list).then(() => form)).resolves.toBe(form);
+it("refuses them in a stored bundle of 3.0.0, which asks its loader for guard()", async () => {
+  const { files } = await readBundle(bundle);
+  const code = new TextDecoder().decode(files.get(CODE)).replace("const { standIn:", "const { guard:");
+  expect(code).toContain("const { guard:");
+  const directory = temporaryDirectory();
+  exportBundle(directory, bundleOf(new Map(files).set(CODE, Buffer.from(code))));
+  const stored = await loadBundle(directory, { application: directory });
+  await expect(run("randomInt(6)", newPin(true), stored)).rejects.toThrow("randomInt() would give");
 });
 
 it("fails the command on a replica, and reports it as a bug", async () => {

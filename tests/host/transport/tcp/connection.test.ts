@@ -125,7 +125,11 @@ describe("Connection", () => {
     expect(owner.ended).not.toHaveBeenCalled();
     socket.destroy(new Error("broken"));
     await tick();
-    expect(owner.ended).toHaveBeenCalledExactlyOnceWith(connection, { kind: "disconnected", reason: "broken" });
+    expect(owner.ended).toHaveBeenCalledExactlyOnceWith(connection, {
+      kind: "disconnected",
+      reason: "broken",
+      mayBeTooOld: false,
+    });
     expect(greeter.ended).not.toHaveBeenCalled();
   });
 

@@ -19,6 +19,7 @@ import {
   messageFrame,
   startNode,
   type TestNode,
+  untilHolds,
 } from "../peers.js";
 
 const LIMITS = { maxMessageBytes: 1000, maxConnections: 3 };
@@ -69,13 +70,38 @@ describe("foreign nodes", () => {
 
   it("refuses another protocol version and tells the peer its own", async () => {
     const socket = await provoke(helloFrame(3, { version: 7 }), messageFrame("must not arrive"));
-    expect(await node.recorder.heard("refused")).toContain("speaks protocol version 7, this node version 3");
+    expect(await node.recorder.heard("refused")).toContain("speaks protocol version 7, this node version 5");
     const [response] = socket.ofKind(FRAME_KIND.hello);
-    const heard = response && checkHello({ version: 3, sender: 3, cluster: CLUSTER, incarnation: 1n }, response);
-    expect(heard).toMatchObject({ version: 3, sender: 1, cluster: CLUSTER });
+    const heard = response && checkHello({ version: 5, sender: 3, cluster: CLUSTER, incarnation: 1n }, response);
+    expect(heard).toMatchObject({ version: 5, sender: 1, cluster: CLUSTER });
     expect(node.recorder.notices.map(({ kind }) => kind)).toEqual(["connected", "refused"]);
     await expectFriendUnharmed();
     expect(node.recorder.messages).toEqual(["friend"]);
+  });
+
+  it.each([
+    ["version 4, and nothing else", [helloFrame(3, { version: 4 })], "refused", "upgrade through 3.0.0"],
+    ["version 4, and a message", [helloFrame(3, { version: 4 }), messageFrame("")], "disconnected", "node 3"],
+    ["version 5, and nothing else", [helloFrame(3)], "disconnected", "node 3"],
+  ] as const)("reports an unknown peer that hangs up after a hello of %s", async (_, frames, kind, text) => {
+    const socket = BareSocket.dial(node.transport.address);
+    socket.write(...frames);
+    await socket.until(() => socket.ofKind(FRAME_KIND.hello).length > 0);
+    socket.destroy();
+    expect(await node.recorder.heard(kind)).toContain(text);
+  });
+
+  it("gives that advice for a member only if the same process hangs up twice", async () => {
+    const server = await BareServer.listen();
+    node.transport.addPeer(3, server.address);
+    for (const [at, incarnation] of [1n, 2n, 2n].entries()) {
+      await untilHolds(() => server.accepted[at]?.ofKind(FRAME_KIND.hello).length === 1);
+      expect(node.recorder.of("refused")).toEqual([]);
+      server.accepted[at]?.write(helloFrame(3, { version: 4, incarnation }));
+      await untilHolds(() => node.transport.connected.includes(3));
+      server.accepted[at]?.destroy();
+    }
+    expect(await node.recorder.heard("refused")).toContain("upgrade through 3.0.0");
   });
 
   it("does not talk to a node that sits at another's address", async () => {
