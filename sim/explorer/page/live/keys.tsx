@@ -67,7 +67,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
   const isListed = edited === null || listed.some((entry) => nameOf(entry) === nameOf(edited));
   if (isLeaving) return <SignIn reason={denial ?? ""} onSignIn={onSignIn} />;
   return (
-    <section class="card keys" aria-label="Keys">
+    <section class="card keys" aria-label="Keys" onClickCapture={ignoreRepeatedClick}>
       <h2>
         Keys <small>{count.toLocaleString("en")}</small>
       </h2>
@@ -101,7 +101,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
             entry={entry}
             isOpen={nameOf(entry) === open}
             onOpen={goTo}
-            onEdit={(isEdited) => setEdited(isEdited ? entry : null)}
+            onEdit={(isEdited) => setEdited((other) => (isEdited ? entry : other?.key === entry.key ? null : other))}
           />
         ))}
       </ul>
@@ -111,9 +111,16 @@ export function Keys({ commit, count, onSignIn }: Props) {
         </button>
       )}
       {listing?.more === true && limit >= MAX_ROWS && <p class="hint">There are more: say how they begin.</p>}
-      <NewEntry />
+      <NewEntry prefix={prefix} />
     </section>
   );
+}
+
+/** By the second click of a double-click, another row or button may have moved under the pointer. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail < 2) return;
+  event.preventDefault();
+  event.stopPropagation();
 }
 
 /** The breadcrumb of the folders above a prefix. */

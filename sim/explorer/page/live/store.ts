@@ -33,7 +33,9 @@ const ROWS_PER_REQUEST = 4;
 const leaseSchema = v.object({ ttl: v.number(), granted: v.number() });
 export type Lease = v.InferOutput<typeof leaseSchema>;
 
-const outcomeSchema = v.object({ succeeded: v.boolean() });
+/** The store reports its new revision only for a change of an existing key. */
+const outcomeSchema = v.object({ succeeded: v.boolean(), revision: v.optional(v.number()) });
+export type Outcome = v.InferOutput<typeof outcomeSchema>;
 
 /** Up to `limit` folders and keys, without values. The rest of a folder is skipped, however large it is. */
 export async function listKeys(prefix: string, limit: number): Promise<Listing> {
@@ -104,12 +106,12 @@ type Change =
   | { readonly delete: { readonly key: string } };
 
 /**
- * Changes a key unless somebody else has since it was read; returns whether it was changed. Not through the key's own
- * address, in which a browser would resolve ".." before it asks.
+ * Changes a key unless somebody else has since it was read. This uses a transaction and not the key's own address, in
+ * which a browser would resolve ".." before it asks.
  * @param revision the revision at which the key was read; null if there was no such key
  */
-export async function change(key: string, revision: number | null, then: Change): Promise<boolean> {
+export async function change(key: string, revision: number | null, then: Change): Promise<Outcome> {
   const compare = [revision === null ? { key, absent: true } : { key, revision }];
   const body = JSON.stringify({ compare, then: [then] });
-  return v.parse(outcomeSchema, await ask("v1/txn", { method: "POST", body })).succeeded;
+  return v.parse(outcomeSchema, await ask("v1/txn", { method: "POST", body }));
 }

@@ -1,7 +1,7 @@
 /** The page of a running cluster. */
 
 import { join } from "node:path";
-import type { Page, Route } from "playwright-core";
+import type { Locator, Page, Route } from "playwright-core";
 import { expect, test } from "vitest";
 import { CliProcess, eventually, QUICK, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
@@ -61,6 +61,9 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
 
   await keepWhatIsWritten(page, url);
   await changeOnceForTwoClicks(page);
+  await typeDuringAChange(page, url);
+  await explainNewKeys(page);
+  await deleteByDoubleClick(page);
   await keepTheRun(page);
 
   // Node 1 serves the page. The others hang: one that ended would be restarted.
@@ -137,6 +140,61 @@ async function changeOnceForTwoClicks(page: Page): Promise<void> {
   await page.getByText("No key begins like that.").waitFor();
   expect([held, await page.getByRole("region", { name: "Keys" }).getByRole("alert").count()]).toEqual([[], 0]);
   await page.unroute("**/v1/txn");
+}
+
+/** A reply leaves the text that was typed meanwhile, and a button keeps the focus while it waits. */
+async function typeDuringAChange(page: Page, url: string): Promise<void> {
+  const held: Route[] = [];
+  await page.route("**/v1/txn", (route) => void held.push(route));
+  const submitAndType = async (name: string, field: Locator, text: string) => {
+    await page.getByRole("button", { name, exact: true }).press("Enter");
+    await page.getByRole("button", { name, exact: true, disabled: true }).waitFor();
+    await page.keyboard.press("Enter");
+    await page.evaluate('fetch("livez").then(() => undefined)');
+    expect(await page.locator(":focus").allTextContents()).toEqual([name]);
+    expect(await page.evaluate("getComputedStyle(document.activeElement).opacity")).not.toBe("1");
+    await field.fill(text);
+    await expect.poll(() => held.length).toBe(1);
+    await held.pop()?.continue();
+    await page.getByRole("button", { name, exact: true, disabled: false }).waitFor();
+    expect(await field.inputValue()).toBe(text);
+  };
+  const [key, value] = [page.getByLabel("New key", { exact: true }), page.getByLabel("Value of typed/a")];
+  await page.getByLabel("Keys that begin with").fill("typed/");
+  await key.fill("typed/a");
+  await submitAndType("Add", key, "typed/b");
+  await page.getByRole("button", { name: /^typed\/a/ }).click();
+  await value.fill("saved");
+  await submitAndType("Save", value, "saved, and more");
+  await page.unroute("**/v1/txn");
+  for (const name of ["Save", "Add"]) await page.getByRole("button", { name, exact: true }).click();
+  await expect.poll(async () => (await fetch(`${url}v1/kv/typed/a`)).text()).toBe("saved, and more");
+  await expect.poll(() => key.inputValue()).toBe("");
+}
+
+/** A key that is too long, or that the list will not show, gets a plain sentence. */
+async function explainNewKeys(page: Page): Promise<void> {
+  const add = async (key: string, message: string) => {
+    await page.getByLabel("New key", { exact: true }).fill(key);
+    await page.getByRole("button", { name: "Add" }).click();
+    await page.getByText(message, { exact: true }).waitFor();
+  };
+  await add("ü".repeat(300), "Not done: the key has 600 bytes: a key has 1 to 512 bytes of UTF-8.");
+  await expect.poll(() => explorer().problems.splice(0).join()).toMatch(/^[^,]*status of 400[^,]*$/);
+  await add("elsewhere", "Added elsewhere. The list shows only keys that begin with typed/.");
+}
+
+/** The second click of a double-click lands on the next key, which has moved up. */
+async function deleteByDoubleClick(page: Page): Promise<void> {
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Yes, delete" }).click();
+  await page.getByRole("button", { name: /^typed\/a/ }).waitFor({ state: "detached" });
+  const next = page.getByRole("button", { name: /^typed\/b/ });
+  await next.hover();
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await page.evaluate('fetch("livez").then(() => undefined)');
+  expect(await next.getAttribute("aria-expanded")).toBe("false");
 }
 
 /** The simulated run is still there after a look at the cluster. So is one that came from a link. */
