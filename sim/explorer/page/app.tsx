@@ -6,23 +6,53 @@ import type { Core } from "./client.js";
 import { Header } from "./header.js";
 import { Help } from "./help.js";
 import { useKeys } from "./keys.js";
-import { isLive, Navigation, opened } from "./navigation.js";
-import { openAddress, openFile } from "./opening.js";
+import { isLive, Navigation, opened, SIMULATOR } from "./navigation.js";
+import { type OpenRun, openAddress, openFile } from "./opening.js";
 import type { Player, PlayerState } from "./player.js";
 import { Runs } from "./runs.js";
+import { simulator } from "./simulators.js";
 import { Stage } from "./stage.js";
 import { beginLesson } from "./tour/tour.js";
 
-interface Props {
-  readonly player: Player;
-  readonly core: Promise<Core>;
+/** The index of the tour's lesson that an address names; null outside the tour. */
+function lessonIn(hash: string): number | null {
+  const tour = /^#tour=(\d+)$/.exec(hash);
+  return tour === null ? null : Number(tour[1]) - 1;
 }
 
-export function App({ core, player }: Props) {
+function simulatorOf(lesson: number | null) {
+  return simulator(lesson === null ? "simulator" : "tour");
+}
+
+/** Opens the run of an address, unless it is open already. If that fails, the earlier run stays, with its address. */
+async function showRun(player: Player, hash: string): Promise<void> {
+  const earlier = opened.hash;
+  if (hash === earlier) return;
+  opened.hash = hash;
+  try {
+    await openAddress(player, hash);
+  } catch (error) {
+    opened.hash = earlier;
+    throw error;
+  }
+}
+
+/** Replaces the user's run with one that has no address, and shows it. */
+async function replaceRun(open: OpenRun): Promise<void> {
+  const { core, player } = simulator("simulator");
+  await core;
+  await open(player);
+  opened.hash = SIMULATOR;
+  if (lessonIn(location.hash) !== null) location.hash = SIMULATOR;
+  else if (!isLive(location.hash)) history.replaceState(null, "", SIMULATOR);
+}
+
+export function App() {
   const [loaded, setLoaded] = useState<Core | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(true);
-  const [lesson, setLesson] = useState<number | null>(null);
+  const [lesson, setLesson] = useState(lessonIn(location.hash));
+  const { player } = simulatorOf(lesson);
   const act = useCallback(async (what: () => Promise<void>) => {
     setProblem(null);
     setBusy(true);
@@ -35,47 +65,43 @@ export function App({ core, player }: Props) {
   }, []);
   const onDo = useCallback((what: () => Promise<void>) => void act(what), [act]);
   useEffect(() => {
-    const open = async () => {
+    const open = () => {
       const { hash } = location;
-      const tour = /^#tour=(\d+)$/.exec(hash);
-      setLesson(tour === null ? null : Number(tour[1]) - 1);
-      opened.hash = undefined;
-      await (tour === null ? openAddress(player, hash) : beginLesson(player, Number(tour[1]) - 1));
-      // A lesson's progress is not kept: it begins anew.
-      if (tour === null) opened.hash = hash;
-    };
-    onDo(async () => {
-      setLoaded(await core);
-      if (opened.hash !== location.hash) await open();
-    });
-    const onChange = () => {
       // This view is about to give way, and its run is to be kept.
-      if (!isLive(location.hash)) onDo(open);
+      if (isLive(hash)) return;
+      const at = lessonIn(hash);
+      setLesson(at);
+      onDo(async () => {
+        const shown = simulatorOf(at);
+        setLoaded(await shown.core);
+        // A lesson's progress is not kept: it begins anew.
+        await (at === null ? showRun(shown.player, hash || SIMULATOR) : beginLesson(shown.player, at));
+      });
     };
-    window.addEventListener("hashchange", onChange);
-    return () => {
-      window.removeEventListener("hashchange", onChange);
-      player.play(false);
-    };
-  }, [core, player, onDo]);
+    open();
+    window.addEventListener("hashchange", open);
+    return () => window.removeEventListener("hashchange", open);
+  }, [onDo]);
+  useEffect(() => () => player.play(false), [player]);
+  const onOpen = useCallback((open: OpenRun) => onDo(() => replaceRun(open)), [onDo]);
   const goTo = useCallback((next: number | null) => {
-    location.hash = next === null ? "#simulator" : `#tour=${next + 1}`;
+    location.hash = next === null ? (opened.hash ?? SIMULATOR) : `#tour=${next + 1}`;
   }, []);
-  useDrops(onDo, player);
+  useDrops(onOpen);
   useKeys(player);
   const state = usePlayer(player);
   return (
     <>
       <Header core={loaded}>
         <Navigation here={lesson === null ? "simulator" : "tour"} />
-        <Runs player={player} onDo={onDo} />
+        <Runs player={player} onOpen={onOpen} />
         <Help core={loaded} />
       </Header>
       {problem !== null && (
         <p class="problem" role="alert">
           {problem}
           {state.scene === null ? (
-            <button type="button" class="do" onClick={() => onDo(() => openAddress(player, ""))}>
+            <button type="button" class="do" onClick={() => onOpen((own) => openAddress(own, ""))}>
               Begin anew
             </button>
           ) : (
@@ -86,7 +112,14 @@ export function App({ core, player }: Props) {
         </p>
       )}
       {state.scene !== null && (
-        <Stage player={player} state={state} scene={state.scene} lesson={lesson} onLesson={goTo} />
+        <Stage
+          key={lesson === null}
+          player={player}
+          state={state}
+          scene={state.scene}
+          lesson={lesson}
+          onLesson={goTo}
+        />
       )}
       {isBusy && (
         <p class="busy" role="status">
@@ -98,13 +131,13 @@ export function App({ core, player }: Props) {
 }
 
 /** Lets the user open a trace by dropping its file anywhere on the page. */
-function useDrops(onDo: (what: () => Promise<void>) => void, player: Player): void {
+function useDrops(onOpen: (open: OpenRun) => void): void {
   useEffect(() => {
     const over = (event: DragEvent) => event.preventDefault();
     const drop = (event: DragEvent) => {
       event.preventDefault();
       const [file] = event.dataTransfer?.files ?? [];
-      if (file !== undefined) onDo(() => openFile(player, file));
+      if (file !== undefined) onOpen((player) => openFile(player, file));
     };
     window.addEventListener("dragover", over);
     window.addEventListener("drop", drop);
@@ -112,12 +145,12 @@ function useDrops(onDo: (what: () => Promise<void>) => void, player: Player): vo
       window.removeEventListener("dragover", over);
       window.removeEventListener("drop", drop);
     };
-  }, [onDo, player]);
+  }, [onOpen]);
 }
 
 /** The player's state in a view. */
 function usePlayer(player: Player): PlayerState {
-  const [state, setState] = useState(player.state);
+  const [, setState] = useState(player.state);
   useEffect(() => player.subscribe(() => setState(player.state)), [player]);
-  return state;
+  return player.state;
 }

@@ -10,13 +10,16 @@ export function isLive(hash: string): boolean {
 
 export type Section = "cluster" | "simulator" | "tour";
 
-/** The address whose run the player has open. It is kept while the page shows the running cluster. */
+/** The address of a run that no link describes. Loading it begins a new cluster. */
+export const SIMULATOR = "#simulator";
+
+/** The address of the user's run. The run is kept while the page shows the tour or the running cluster. */
 export const opened: { hash: string | undefined } = { hash: undefined };
 
 export function Navigation({ here }: { readonly here: Section }) {
   const links: readonly { readonly section: Section; readonly hash: string; readonly name: string }[] = [
     { section: "cluster", hash: "#cluster", name: "Cluster" },
-    { section: "simulator", hash: opened.hash || "#simulator", name: "Simulator" },
+    { section: "simulator", hash: opened.hash ?? SIMULATOR, name: "Simulator" },
     { section: "tour", hash: "#tour=1", name: "Tour" },
   ];
   return (

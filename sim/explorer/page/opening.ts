@@ -13,6 +13,9 @@ export const FIRST: Preset = { nodes: 5, seed: 1 };
 /** Longest address that mail and chat programs leave whole. */
 const LONGEST_LINK = 8000;
 
+/** Opens a run in a player. */
+export type OpenRun = (player: Player) => Promise<void>;
+
 function numberOf(parameters: URLSearchParams, name: string, otherwise: number): number {
   const text = parameters.get(name);
   if (text === null) return otherwise;

@@ -2,28 +2,9 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { App } from "./app.js";
-import { type Client, startWorker } from "./client.js";
 import { FailurePage, failureFileIn } from "./failure.js";
 import { LiveCluster } from "./live/live-cluster.js";
 import { isLive } from "./navigation.js";
-import { coreOf } from "./opening.js";
-import { Player } from "./player.js";
-
-interface Simulator {
-  readonly core: Client["core"];
-  readonly player: Player;
-}
-
-let simulator: Simulator | undefined;
-
-/** The simulator, whose worker is started when it is first needed, and then kept. */
-function simulation(): Simulator {
-  if (simulator === undefined) {
-    const { core, remote } = startWorker(coreOf(location.hash));
-    simulator = { core, player: new Player(remote) };
-  }
-  return simulator;
-}
 
 export function Root() {
   const [live, setLive] = useState(isLive(location.hash));
@@ -34,5 +15,5 @@ export function Root() {
   }, []);
   const failure = failureFileIn(location.hash);
   if (failure !== undefined) return <FailurePage file={failure} />;
-  return live ? <LiveCluster /> : <App {...simulation()} />;
+  return live ? <LiveCluster /> : <App />;
 }

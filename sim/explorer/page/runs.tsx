@@ -2,25 +2,26 @@
 
 import { useRef, useState } from "preact/hooks";
 import { MAX_PRESET_NODES } from "../scenario/preset.js";
-import { linkTo, openCluster, openFile, openSeed, saveTrace, seedOf } from "./opening.js";
+import { linkTo, type OpenRun, openCluster, openFile, openSeed, saveTrace, seedOf } from "./opening.js";
 import type { Player } from "./player.js";
 
 interface Props {
+  /** The player of the run that the page shows. */
   readonly player: Player;
-  /** Does something that may take a while, or fail. */
-  readonly onDo: (act: () => Promise<void>) => void;
+  /** Replaces the user's run. That may take a while, or fail. */
+  readonly onOpen: Run;
 }
 
-export function Runs({ onDo, player }: Props) {
+export function Runs({ onOpen, player }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [showings, setShowings] = useState(0);
   const show = () => {
     setShowings(showings + 1);
     dialog.current?.showModal();
   };
-  const run = (act: () => Promise<void>) => {
+  const run: Run = (open) => {
     dialog.current?.close();
-    onDo(act);
+    onOpen(open);
   };
   return (
     <>
@@ -33,19 +34,19 @@ export function Runs({ onDo, player }: Props) {
             ×
           </button>
         </form>
-        <NewCluster player={player} run={run} />
-        <FromFile player={player} run={run} />
-        <FromSeed player={player} run={run} />
+        <NewCluster run={run} />
+        <FromFile run={run} />
+        <FromSeed run={run} />
         {/* A link holds one run as it was, so the key drops it when the run may have changed. */}
-        <PassOn key={`${showings} ${player.runs}`} player={player} />
+        <PassOn key={`${showings} ${player.runs} ${location.hash}`} player={player} />
       </dialog>
     </>
   );
 }
 
-type Run = (act: () => Promise<void>) => void;
+type Run = (open: OpenRun) => void;
 
-function NewCluster({ player, run }: { player: Player; run: Run }) {
+function NewCluster({ run }: { run: Run }) {
   const sizes = [1, 3, 5, MAX_PRESET_NODES];
   return (
     <section>
@@ -56,7 +57,7 @@ function NewCluster({ player, run }: { player: Player; run: Run }) {
             key={nodes}
             type="button"
             class="do"
-            onClick={() => run(() => openCluster(player, { nodes, seed: Date.now() % 1_000_000 }))}
+            onClick={() => run((player) => openCluster(player, { nodes, seed: Date.now() % 1_000_000 }))}
           >
             {nodes === 1 ? "1 node" : `${nodes} nodes`}
           </button>
@@ -66,7 +67,7 @@ function NewCluster({ player, run }: { player: Player; run: Run }) {
   );
 }
 
-function FromFile({ player, run }: { player: Player; run: Run }) {
+function FromFile({ run }: { run: Run }) {
   return (
     <section>
       <h2>A trace</h2>
@@ -79,14 +80,14 @@ function FromFile({ player, run }: { player: Player; run: Run }) {
         onChange={(event) => {
           const [file] = event.currentTarget.files ?? [];
           event.currentTarget.value = "";
-          if (file !== undefined) run(() => openFile(player, file));
+          if (file !== undefined) run((player) => openFile(player, file));
         }}
       />
     </section>
   );
 }
 
-function FromSeed({ player, run }: { player: Player; run: Run }) {
+function FromSeed({ run }: { run: Run }) {
   return (
     <section>
       <h2>A seed</h2>
@@ -95,7 +96,7 @@ function FromSeed({ player, run }: { player: Player; run: Run }) {
         onSubmit={(event) => {
           event.preventDefault();
           const entries = [...new FormData(event.currentTarget)].map(([name, value]) => [name, `${value}`]);
-          run(async () => openSeed(player, seedOf(new URLSearchParams(entries))));
+          run(async (player) => openSeed(player, seedOf(new URLSearchParams(entries))));
         }}
       >
         <label>

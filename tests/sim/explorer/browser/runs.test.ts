@@ -62,6 +62,44 @@ test("another run begins with what is its own: nothing is left of the one before
   await page.context().close();
 });
 
+test("the user's run outlasts the tour, and the address never names an earlier run", async () => {
+  const page = await explorer().open();
+  const mine = page.locator(".entry.committed", { hasText: "mine=1" }).first();
+  const follow = (name: string) => page.getByRole("link", { name }).click();
+  const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const beginTour = async () => {
+    await follow("Tour");
+    await page.getByText("1 of 10", { exact: true }).waitFor();
+    await expect.poll(() => page.locator(".lanes li").count()).toBe(1);
+  };
+  await elect(page);
+  await page.getByLabel("Command").fill("mine=1");
+  await click("Write");
+  await mine.waitFor();
+  for (const leave of [() => page.goBack(), () => follow("Simulator"), () => click("Leave the tour")]) {
+    await beginTour();
+    await leave();
+    await mine.waitFor();
+  }
+
+  await click("Runs");
+  await click("Make a link");
+  const link = await page.getByLabel("Link").inputValue();
+  await page.keyboard.press("Escape");
+  for (const isFromTour of [false, true]) {
+    await page.goto(link);
+    await mine.waitFor();
+    if (isFromTour) await beginTour();
+    await click("Runs");
+    await click("3 nodes");
+    await expect.poll(() => new URL(page.url()).hash).toBe("#simulator");
+    await expect.poll(() => page.locator(".lanes li").count()).toBe(3);
+    expect(await page.getByRole("region", { name: "Tour" }).count()).toBe(0);
+    expect(await page.getByRole("link", { name: "Simulator" }).getAttribute("href")).toBe("#simulator");
+  }
+  await page.context().close();
+});
+
 test("--explore shows the run in a page of its own, until it is stopped", async () => {
   const command = new CliProcess([...RUN, "--explore"]);
   const url = await eventually("the address", () => /see it at (\S+)/.exec(command.stderr)?.[1]);
