@@ -31,7 +31,15 @@ it.each(['"/my data"', "'/my data'", " /my data\r", ' " /my data " '])("DATA=%j 
 });
 
 it.each(["", '" "', '"/data', "“/data”", "/data # the volume", "/data\rID=2"])("DATA=%j is refused", async (DATA) => {
-  await expect(settingsWith({ DATA })).rejects.toThrow(/^DATA /);
+  const printed = vi.spyOn(console, "error").mockReturnValue();
+  const exit = vi.spyOn(process, "exit").mockImplementation((status) => {
+    throw new Error(`exit status ${status}`);
+  });
+  onTestFinished(() => {
+    for (const spy of [printed, exit]) spy.mockRestore();
+  });
+  await expect(settingsWith({ DATA })).rejects.toThrow("exit status 1");
+  expect(printed.mock.calls).toEqual([[expect.stringMatching(/^Error: DATA /)]]);
 });
 
 it("an older project copies the files of the login from the package", async () => {

@@ -6,13 +6,19 @@
  */
 const NEVER_EMPTY = ["DATA", "MEMBERS", "CLUSTER_SECRET", "TLS"];
 
+/** Ends the process because of a wrong setting. A stack trace would only hide the message. */
+export function exitWith(message: string): never {
+  console.error(`Error: ${message}`);
+  process.exit(1);
+}
+
 /** Reads a variable without the quotes and spaces around it, which Docker's environment files keep. */
 function readVariable(name: string): string | undefined {
   const raw = process.env[name]?.trim();
   const value = raw?.replace(/^(["'])(.*)\1$/, "$2").trim();
-  if (value === "" && NEVER_EMPTY.includes(name)) throw new Error(`${name} is empty: give it a value, or remove it`);
+  if (value === "" && NEVER_EMPTY.includes(name)) exitWith(`${name} is empty: give it a value, or remove it`);
   if (value && /^["'`‘’“”„]|["'`‘’“”]$|\s#|\r./.test(value))
-    throw new Error(`${name} has a stray quote, comment or line break: write only ${name}=value on its line`);
+    exitWith(`${name} has a stray quote, comment or line break: write only ${name}=value on its line`);
   return value || undefined;
 }
 
@@ -25,18 +31,18 @@ function parseMembers(text: string) {
   const members: Record<string, string> = {};
   for (const entry of text.split(",")) {
     const [, id, address] = /^(\d+)=(\S+)$/.exec(entry.trim()) ?? [];
-    if (!id || id in members) throw new Error(`MEMBERS has "${entry}": list each id once, as 1=host:port,2=host:port`);
+    if (!id || id in members) exitWith(`MEMBERS has "${entry}": list each id once, as 1=host:port,2=host:port`);
     members[id] = address;
   }
   return members;
 }
 
 // Otherwise, a member whose MEMBERS is missing would become a cluster of its own.
-if (ID && !MEMBERS && !JOIN && !ADDRESS) throw new Error("ID is for a member of a cluster: also set MEMBERS or JOIN");
+if (ID && !MEMBERS && !JOIN && !ADDRESS) exitWith("ID is for a member of a cluster: also set MEMBERS or JOIN");
 const [, host, port] = /^\[?(.+?)]?:(\d+)$/.exec(HTTP ?? `127.0.0.1:${PORT}`) ?? [];
-if (!port) throw new Error("HTTP must be host:port, and PORT must be a number");
+if (!port) exitWith("HTTP must be host:port, and PORT must be a number");
 if (WEBHOOK && !(URL.canParse(WEBHOOK) && /^https?:\/\/[^@/]+(\/|$)/.test(WEBHOOK)))
-  throw new Error("WEBHOOK must be an http or https URL without a password: send credentials as a header in server.ts");
+  exitWith("WEBHOOK must be an http or https URL without a password: send credentials as a header in server.ts");
 const development = process.argv.includes("--development");
 
 /** Rewrites the options in MetalRaft's messages, such as `join: "host:port"`, as this app's environment variables. */
