@@ -83,9 +83,14 @@ it("the project passes its own tests", async () => {
   expect(await site().terminal.run("npm test")).not.toMatch(/warn/i);
 });
 
-it.each(["SECRET=", "SECRET=short", "PUBLIC_URL=", "PUBLIC_URL=localhost:3000"])("refuses %s", async (setting) => {
-  expect(await site().terminal.run(`${setting} npm start`, 1)).toContain(`Error: ${setting.split("=")[0]} must be`);
-});
+it.each(["SECRET=", "SECRET=short", "PUBLIC_URL=", "PUBLIC_URL=localhost:3000", "HTTP=3000"])(
+  "refuses %s",
+  async (setting) => {
+    const output = await site().terminal.run(`${setting} npm start`, 1);
+    expect(output).toContain(`Error: ${setting.split("=")[0]} must be`);
+    expect(output).not.toContain("    at ");
+  },
+);
 
 it("a session works on all members, and a booking belongs to its user", async () => {
   const [ada, bob] = [await signUp("ada"), await signUp("bob")];
@@ -234,7 +239,7 @@ it("a page stays signed in over HTTPS, through a killed leader and a release wit
     for (const [label, value] of Object.entries(fields)) await page.getByLabel(label, { exact: true }).fill(value);
     await page.getByRole("button", { name }).click();
     await page.getByText(result).waitFor();
-    await page.locator("button:disabled").waitFor({ state: "detached" });
+    await page.getByRole("button", { disabled: true }).waitFor({ state: "detached" });
   };
   const book = (Name: string) => submit("Book", { Name }, `${Name}, party of 2`);
   const Email = "zoe@example.org";
@@ -272,7 +277,7 @@ it("a page stays signed in over HTTPS, through a killed leader and a release wit
   await terminal.run(`npm run metalraft -- rollout dist/machine --node ${site().admin(1)}`);
   expect(await (await page.request.post(`${url}/api/v1/queries/mySeats`)).json()).toEqual({ result: 10 });
 
-  await Promise.all([page.waitForEvent("load"), page.getByRole("button", { name: "Sign out" }).click()]);
+  await submit("Sign out", {}, "You are signed out");
   await submit("Sign in", { Email, Password: PASSWORD }, "Email not verified");
   await page.goto((await site().link(Email, "Confirm")).replace("token=", "token=damaged"));
   await page.getByText("Sign in to get a new one").waitFor();

@@ -19,16 +19,13 @@ function messageOf(error: Error & { issues?: { message: string }[] }) {
   return error.issues?.[0]?.message ?? error.message;
 }
 
+/** Runs an action of the user. Its error stays on the page until the next action. */
 function attempt(action: () => Promise<unknown>) {
   show("error");
   return action().catch((error) => show("error", messageOf(error)));
 }
 
-function onConnection(isConnected: boolean) {
-  show("connection", isConnected ? "Live" : "Reconnecting…");
-  const shown = document.getElementById("error")?.textContent;
-  if (isConnected && (shown === UNAVAILABLE || shown === UNCONFIRMED)) show("error");
-}
+const onConnection = (isConnected: boolean) => show("connection", isConnected ? "Live" : "Reconnecting…");
 
 function button(label: string, action: () => Promise<unknown>) {
   // By the second click of a double-click, another row may have moved under the pointer.
@@ -59,13 +56,22 @@ function showBookings(bookings: Booking[]) {
   }
 }
 
+function readForm() {
+  const fields = new FormData(form);
+  return { name: String(fields.get("name")), seats: Number(fields.get("seats")) };
+}
+
 form.onsubmit = async (event) => {
   event.preventDefault();
-  const fields = new FormData(form);
-  const booking = { name: String(fields.get("name")), seats: Number(fields.get("seats")) };
-  event.submitter?.setAttribute("disabled", ""); // A second click would be a second booking.
-  await attempt(() => client.commands.book(booking).then(() => form.reset()));
-  event.submitter?.removeAttribute("disabled");
+  if (form.querySelector("[aria-disabled]")) return; // A second click would be a second booking.
+  event.submitter?.setAttribute("aria-disabled", "true"); // With `disabled`, the button would lose the focus.
+  await attempt(async () => {
+    const booking = readForm();
+    await client.commands.book(booking);
+    // The user may have begun to type the next booking.
+    if (JSON.stringify(readForm()) === JSON.stringify(booking)) form.reset();
+  });
+  event.submitter?.removeAttribute("aria-disabled");
 };
 
 await attempt(async () => {
