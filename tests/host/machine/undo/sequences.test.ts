@@ -51,7 +51,7 @@ const ON_ARRAYS: Operations<unknown[]> = {
   shift: (it) => count(it.shift()),
   "replace one by two": (it, row) => count(it.splice(1, 1, row, 7)[0]),
   "remove two": (it) => it.splice(-3, 2).length,
-  "set 1": (it) => Reflect.set(it, 1, it.length),
+  "set 1": (it) => Reflect.set(it, 1, isObject(it[1]) ? 9 : `${it[1]}+`),
   "set 4": (it) => Reflect.set(it, 4, undefined),
   "delete 1": (it) => delete it[1],
   "set the length": (it) => Reflect.set(it, "length", 2),
@@ -111,15 +111,20 @@ const sets = (make: (row: Row) => Set<unknown>, length = LENGTH): Subject<Set<un
 /** Each with the fingerprint of its checksums, which are a format. A large collection hides the keys that it deletes. */
 const SUBJECTS: [name: string, fingerprint: string, subject: Subject<object>][] = [
   ["an object", "6009a21dd3fa", { make: (b) => ({ a: 1, b, z: 0 }), operations: ON_OBJECTS, isKeyed: true }],
-  ["an array", "bc6af406c3c4", { make: (row) => [1, row, 3], operations: ON_ARRAYS }],
+  ["an array", "6ab8e969282b", { make: (row) => [1, row, 3], operations: ON_ARRAYS }],
   [
     "an array after many steps",
-    "bc6af406c3c4",
+    "6ab8e969282b",
     { make: (row) => [1, row, 3], operations: ON_ARRAYS, begin: afterManySteps },
   ],
   ["a small Map", "ea522a328397", maps((row) => mapOf(3, row))],
   ["a large Map", "7d5781d4a379", maps((row) => mapOf(34, row))],
   ["a frozen Map", "8eededf1bf21", maps((row) => Object.freeze(mapOf(34, row)), 2)],
+  [
+    "a Map that each command freezes",
+    "8eededf1bf21",
+    { ...maps((row) => mapOf(34, row), 2), begin: (it: Map<unknown, unknown>) => iterating(Object.freeze(it)) },
+  ],
   ["a small Set", "60809d95a673", sets(() => new Set(range(3)))],
   ["a large Set with an object", "fad5951faaf0", sets((row) => new Set([...range(33), [row]]))],
   ["a frozen Set", "a9f01e5f0e98", sets(() => Object.freeze(new Set(range(3))), 2)],
