@@ -58,6 +58,14 @@ const ON_ARRAYS: Operations<unknown[]> = {
   reverse: (it) => it.reverse() === it,
 };
 
+/** An item that moves may equal the one that was assigned at its new index. */
+const ON_NEIGHBOURS: Operations<unknown[]> = {
+  "copy the last": (it) => Reflect.set(it, 1, it.at(-1)),
+  "remove 1": (it) => it.splice(1, 1).length,
+  "replace 1": (it) => it.splice(1, 1, 8).length,
+  "set 1": (it) => Reflect.set(it, 1, 9),
+};
+
 const ON_MAPS: Operations<Map<unknown, unknown>> = {
   "set 0": (it) => it.set(-0, "zero") === it,
   "add c": (it) => it.set("c", undefined).size,
@@ -116,6 +124,11 @@ const SUBJECTS: [name: string, fingerprint: string, subject: Subject<object>][] 
     "an array after many steps",
     "6ab8e969282b",
     { make: (row) => [1, row, 3], operations: ON_ARRAYS, begin: afterManySteps },
+  ],
+  [
+    "an array with equal neighbours",
+    "23fa671f8b05",
+    { make: (row) => [1, row, 3], operations: ON_NEIGHBOURS, begin: afterManySteps },
   ],
   ["a small Map", "ea522a328397", maps((row) => mapOf(3, row))],
   ["a large Map", "7d5781d4a379", maps((row) => mapOf(34, row))],

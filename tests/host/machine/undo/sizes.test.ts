@@ -220,7 +220,7 @@ describe("the checksum of a written value", () => {
   /** The given positions at which another item changes the checksum. */
   function noticed(kind: Kind<unknown>, size: number, positions: number[], wrap = (it: unknown) => it): number[] {
     const checksumWith = (at: number) =>
-      checksumOf(wrap(kind.make(range(size).map((id) => (id === at ? -2 - 16 * id - (id % 2) : id)))));
+      checksumOf(wrap(kind.make(range(size).map((id) => (id === at ? id + 100_003 : id)))));
     const original = checksumWith(-1);
     return positions.filter((at) => checksumWith(at) !== original);
   }
@@ -247,6 +247,11 @@ describe("the checksum of a written value", () => {
     const inArray = (it: unknown) => [it];
     expect(noticed(SET, 512, [0, 510, 511], inArray)).toEqual([0, 510]);
     expect(noticed(BYTES, 16_353, [0, 16_351, 16_352], inArray)).toEqual([0, 16_351]);
+  });
+
+  it("covers a short text even in a part with little budget", () => {
+    const inRows = (it: unknown) => range(100).map(() => ({ inner: { it } }));
+    expect([1024, 1025].map((size) => noticed(TEXT, size, [0], inRows))).toEqual([[0], []]);
   });
 
   it("covers the length of anything larger, other than an object", () => {
