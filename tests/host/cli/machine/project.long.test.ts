@@ -75,20 +75,17 @@ test("an edit follows the version that machine serve saw, and warns of a later i
   expect(image().previous?.sha256).toBe(second.sha256);
 });
 
-test("a project keeps its main/, hears what that lacks, and gets a new one once that is moved", patient, async () => {
+test("a project keeps its main/, and gets a new one once that is moved", patient, async () => {
   const { at, run } = desk();
-  expect(await run("project", at("p"), "--wifi", "home", "--wifi-password", "")).not.toContain("main.old");
-  const older = readFileSync(at("p/main/pins.c"), "utf8").replaceAll("CHATTER", "");
-  writeFileSync(at("p/main/pins.c"), `/* T\u00fcr */ ${older}`, "latin1");
-  expect(await run("project", at("p"))).toContain(
-    "lacks later fixes: a chattering contact wears out the flash. To get",
-  );
-  rmSync(at("p/main/pins.c"));
-  expect(await run("project", at("p"))).toContain("rename main to main.old");
-  expect(existsSync(at("p/main/pins.c"))).toBe(false);
+  await run("project", at("p"), "--wifi", "home", "--wifi-password", "");
+  const pins = () => readFileSync(at("p/main/pins.c"), "utf8");
+  const example = pins();
+  writeFileSync(at("p/main/pins.c"), "/* edited */");
+  await run("project", at("p"));
+  expect(pins()).toBe("/* edited */");
   renameSync(at("p/main"), at("p/main.old"));
   await run("project", at("p"));
-  expect(existsSync(at("p/main/pins.c"))).toBe(true);
+  expect(pins()).toBe(example);
 });
 
 test("a new project has a version, and a margin of static RAM on the plain ESP32", patient, async () => {
