@@ -11,7 +11,7 @@ const MEANINGS = {
   "needs-flashing": "has no slots, no key, or the engine wasm2c: flash it with the file",
   "too-large": "refuses the file, which is larger than its slot",
   "no-room": "refuses the file, for which it has too little RAM: make the machine smaller, or flash the boards with it",
-  invalid: "refuses the file, which it cannot load",
+  invalid: "refuses the file, which it cannot load: if it is a board with older firmware, flash it and deploy again",
   "flash-failed": "cannot store the file",
 } as const;
 
