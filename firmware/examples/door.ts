@@ -90,7 +90,8 @@ function accessOf(uid: u64): Access {
 export function swipe(uid: u64): Access {
   const access = accessOf(uid);
   swipes[swipeCount++ % swipes.length] = { at: now(), uid, access };
-  if (access == Access.Granted) locksAt = now() + UNLOCKED_MS;
+  // After a power cut without the date, the output stays off until the door has locked once. Swipes must not delay that.
+  if (access == Access.Granted && (hasDate() || locksAt == NEVER)) locksAt = now() + UNLOCKED_MS;
   return access;
 }
 

@@ -17,8 +17,7 @@ const WITH_DATE = `import * as machine from "metalraft/machine";
   export function time(): i64 { return now(); }`;
 
 /** Returns a function that applies a command as a member among boards does. */
-function onBoard({ program }: TypedMachine) {
-  const board = new BoardMachine(program, () => undefined);
+function onBoard({ program }: TypedMachine, board = new BoardMachine(program, () => undefined)) {
   const codecs = program.file.calls.map((call) => new CallCodec(call));
   let index = 0;
   return (name: string, input: unknown, time: number, isDate: boolean) => {
@@ -57,4 +56,19 @@ it("lets the door refuse a guest, and admit a resident, while the time is a gues
   expect(swipes(NOON, true)).toEqual([GRANTED, GRANTED]);
   expect(swipes(NOON, false)).toEqual([NO_DATE, GRANTED]);
   expect(swipes(NOON + 15 * HOUR, true)).toEqual([CLOSED, GRANTED]);
+});
+
+it("locks the door on time despite further swipes while the time is a guess, so that the next swipe unlocks it", async () => {
+  const door = wasmMachine<TypedMachine>(await compileMachine("firmware/examples/door.ts"));
+  const board = new BoardMachine(door.program, () => undefined);
+  const apply = onBoard(door, board);
+  const locksAfterSwipe = (ms: number, isDate: boolean) => {
+    apply("swipe", { uid: 8 }, NOON + ms, isDate);
+    return board.due - NOON;
+  };
+  apply("enrol", { uid: 8, holder: "Bob", role: "Staff" }, NOON, true);
+  expect([0, 1000].map((ms) => locksAfterSwipe(ms, true))).toEqual([5000, 6000]);
+  expect([2000, 5000].map((ms) => locksAfterSwipe(ms, false))).toEqual([6000, 6000]);
+  apply("lock", undefined, NOON + 6000, false);
+  expect(locksAfterSwipe(7000, false)).toBe(12_000);
 });
