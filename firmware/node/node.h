@@ -405,7 +405,7 @@ int32_t mr_node_create(mr_node *node, const char *own_address, mr_node_done *don
 int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);
 
 /* False while the state may show a timer as running that has long ended: after a power cut of the whole cluster, until
- * it knows the date or its timers have ended (machine/clock.c). */
+ * it knows the date, its timers have ended, or an hour has passed (machine/clock.c). */
 int mr_node_is_time_settled(const mr_node *node);
 
 /* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the

@@ -159,6 +159,27 @@ static void cut_power_amid(const char *name, int had_date) {
   cluster_close();
 }
 
+/* Restarts all boards amid a long timer. Prints when the time is settled on the first board, and on all. */
+static void cut_power_amid_long(const char *name, int had_date, const char *command) {
+  tally_open();
+  if (had_date) set_dates(DATE, DATE, DATE);
+  tally_commit(command);
+  set_dates(0, 0, 0);
+  for (uint32_t id = 1; id <= TALLY_MEMBERS; id++) cluster_restart(id);
+  uint32_t first = 0, settled = 0, has_rung = 0;
+  for (beats = 1; settled < TALLY_MEMBERS && beats < 2 * HOUR / CLUSTER_HEARTBEAT; beats++) {
+    tally_pass(1);
+    settled = 0;
+    for (uint32_t id = 1; id <= TALLY_MEMBERS; id++) settled += (uint32_t)mr_node_is_time_settled(cluster_board(id));
+    if (settled == 0 || first != 0) continue;
+    first = beats;
+    has_rung = tally_query(1, "rung");
+  }
+  printf("%s: %lu to %lu s, %s\n", name, (unsigned long)(first / SECOND), (unsigned long)(beats / SECOND),
+         has_rung ? "rung" : "not rung");
+  cluster_close();
+}
+
 /* The boards that are out of the network, as bits. */
 static uint32_t absent;
 
@@ -254,6 +275,9 @@ int main(int count, char **arguments) {
   cut_power("a power cut of two boards", 2, 4);
   cut_power_amid("a timer that is always set", 0);
   cut_power_amid("a timer that is always set, and a date that does not return", 1);
+  cut_power_amid_long("a timer of an hour", 1, "arm 3600000");
+  cut_power_amid_long("a timer of 30 days", 0, "arm 2592000000");
+  cut_power_amid_long("a timer of 30 days, and a date that does not return", 1, "arm 2592000000");
   run_outages();
   return 0;
 }

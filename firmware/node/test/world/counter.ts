@@ -26,8 +26,8 @@ export function ringsAt(): i64 {
   return alarm;
 }
 
-export function open(tag: u32, /** @maxBytes 255 */ padding: string): u32 {
-  closesAt = now() + 25_000;
+export function open(tag: u32, /** @maxBytes 255 */ padding: string, ms: u32): u32 {
+  closesAt = now() + ms;
   return add(tag, padding);
 }
 

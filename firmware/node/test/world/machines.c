@@ -90,7 +90,8 @@ uint32_t encode_command(board *own, uint32_t tag, uint8_t bytes[MR_NODE_MESSAGE]
     memset(bytes + 4, (int)tag, padding);
     return 4 + padding;
   }
-  snprintf(line, sizeof line, "%s %u %0*d", world.opens_valve ? "open" : "add", tag, (int)(padding % 256), 0);
+  if (world.valve_time == 0) snprintf(line, sizeof line, "add %u %0*d", tag, (int)(padding % 256), 0);
+  else snprintf(line, sizeof line, "open %u %0*d %u", tag, (int)(padding % 256), 0, world.valve_time);
   expect(own, mr_wasm_encode(&own->machine, line, &command), "a command cannot be encoded");
   return command.length;
 }

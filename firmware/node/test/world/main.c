@@ -93,6 +93,7 @@ static void run(uint64_t seed) {
   else pass(ONE_OF(0, 3000));
   for (uint32_t round = 0; round < ROUNDS; round++) run_round();
   if (count("outages: long power cuts amid a timer", world.is_typed && below(2))) check_long_power_cut();
+  if (count("outages: power cuts amid a distant timer", world.is_typed && seed % 4 == 1)) check_distant_timer();
   check_tasks();
   check_erased_voter();
   check_absent_learner();

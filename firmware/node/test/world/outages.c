@@ -1,18 +1,20 @@
 /*
- * Outages that take a plan, and that random faults would hardly ever line up: a long power cut amid a timer, an
- * erased board beside boards that have missed a command, and a learner that stays off. Each begins at rest.
+ * Outages that take a plan, and that random faults would hardly ever line up: a power cut amid a near or a distant
+ * timer, an erased board beside boards that have missed a command, and a learner that stays off. Each begins at rest.
  */
 #include "world.h"
 
-/* In ms: the time that counter.ts opens its valve for, and the bound on closing it. */
+/* In ms: the usual time for which the valve of counter.ts opens, and the bound on closing it. */
 #define VALVE_TIME 25000u
 #define CLOSING_TIME 90000u
+/* In ms: the bound on returning from a power cut, and catching up with a leader. */
+#define RETURN_TIME 20000u
 
-static void commit_command(board *own, int opens_valve) {
+static void commit_command(board *own, uint32_t valve_time) {
   if (is_refused_tag(world.call_count + 1)) begin_read(own);
-  world.opens_valve = opens_valve;
+  world.valve_time = valve_time;
   await_call(begin_command(own));
-  world.opens_valve = 0;
+  world.valve_time = 0;
 }
 
 /* Whether an application could switch an output on: its board has caught up with the leader, and trusts the time. */
@@ -24,7 +26,7 @@ static int trusts_state(board *own) {
 
 /* The valve's timer ends while the power is off. Until it has fired, no board may trust the state. */
 void check_long_power_cut(void) {
-  commit_command(leader(), 1);
+  commit_command(leader(), VALVE_TIME);
   pass(below(3000));
   cut_all_power(HOUR, ONE_OF(0, VALVE_TIME / 2, 2 * VALVE_TIME));
   /* These keep the other timer set. */
@@ -38,6 +40,34 @@ void check_long_power_cut(void) {
     is_open = leader() == NULL || raft(leader())->applied < world.applied || query(leader(), "isOpen");
   }
   world.call_interval = 0;
+  await_rest();
+}
+
+static void distrust_until(uint64_t end) {
+  for (; board_time < end; pass(STEP)) {
+    EACH_BOARD(each) expect(each, !trusts_state(each), "it waits less than an hour for the date");
+  }
+}
+
+/* A timer is due in 30 days, and the date stays away. All boards wait for an hour, and no longer. */
+void check_distant_timer(void) {
+  commit_command(leader(), 30 * 24 * HOUR);
+  pass(below(3000));
+  cut_all_power(HOUR, 2 * HOUR);
+  const uint64_t cut_at = board_time;
+  /* Commands must neither end nor prolong the wait. */
+  world.call_interval = ONE_OF(0, 100);
+  distrust_until(cut_at + RETURN_TIME);
+  /* Stepping through the hour would take longer than the rest of the run. For the boards, a skip is a long hang. */
+  EACH_BOARD(each) each->hangs_until = cut_at + HOUR - RETURN_TIME;
+  board_time = cut_at + HOUR - RETURN_TIME;
+  distrust_until(cut_at + HOUR);
+  pass(RETURN_TIME);
+  EACH_BOARD(each) expect(each, !is_member(each) || trusts_state(each), "it waits more than an hour for the date");
+  world.call_interval = 0;
+  world.offline_until = 0;
+  /* This replaces the distant timer. */
+  commit_command(leader(), VALVE_TIME);
   await_rest();
 }
 

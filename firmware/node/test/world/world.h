@@ -100,8 +100,8 @@ extern struct world {
   uint32_t disturbance, call_interval, fault_interval;
   /* The true date less board_time, which grows in long power cuts; and until when no board can fetch the date. */
   uint64_t date_offset, offline_until;
-  /* Whether commands also open the valve of counter.ts. */
-  int opens_valve;
+  /* The ms for which commands also open the valve of counter.ts; 0 if they do not. */
+  uint32_t valve_time;
   /*
    * The history: the highest index that any board has applied, and the total, version and deployed file at that index.
    */
@@ -202,6 +202,7 @@ void try_majority(void);
 
 /* outages.c */
 void check_long_power_cut(void);
+void check_distant_timer(void);
 void check_erased_voter(void);
 void check_absent_learner(void);
 

@@ -344,7 +344,7 @@ static const char *describe(const slot *each) {
   if (each->binding.kind == INPUT) return each->contact == CONTACT_CLOSED ? "pressed" : "released";
   if (each->on_until != 0) return "on";
   if (!is_true || metalraft_replica_is_time_settled()) return "off";
-  return "off until the cluster knows the date, or its timers have ended";
+  return "off until the cluster knows the date, its timers have ended, or an hour has passed";
 }
 
 static void show_bindings(void) {

@@ -116,10 +116,10 @@ metalraft_outcome metalraft_replica_query(const void *query, uint32_t length, me
  * read. Returns DONE or NOT_DONE. */
 metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply);
 
-/* False after a power cut of the whole cluster, until it knows the date or its timers have ended. Until then, a typed
- * machine may show a timer as running that has long ended. So switch an output on only if you have seen its query turn
- * true. It is also false for a moment under each new leader. Call it between metalraft_replica_catch_up and a local
- * query. */
+/* False after a power cut of the whole cluster, until it knows the date, its timers have ended, or an hour has passed.
+ * Until then, a typed machine may show a timer as running that has long ended. So switch an output on only if you have
+ * seen its query turn true. It is also false for a moment under each new leader. Call it between
+ * metalraft_replica_catch_up and a local query. */
 bool metalraft_replica_is_time_settled(void);
 
 /* The version of the running .wasm machine, which each deployment raises. 0 if no such machine runs. */
