@@ -107,6 +107,20 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
     for (let i = 0; i < 3; i++) expect(await Promise.all(agents.map(ask))).toEqual([200, 401]);
   });
 
+  it("responds to a client that goes on showing its expired certificate", async () => {
+    const authority = new TestAuthority();
+    const url = await serve(authority.directory);
+    const ca = readFileSync(authority.files(1).ca);
+    const caKey = createPrivateKey(readFileSync(join(authority.directory, "ca-key.pem")));
+    const { certificate: cert, key } = issue(new X509Certificate(ca), caKey, { name: "root", days: 3 / 86_400 });
+    const ask = (path: string, agent: Agent) => statusOf(get(url + path, { agent }));
+    await ask("/livez", new Agent({ ca, cert, key }));
+    await sleep(Date.parse(new X509Certificate(cert).validTo) + 1000 - Date.now());
+    const agent = new Agent({ ca, cert, key });
+    for (let i = 0; i < 3; i++)
+      expect([await ask("/livez", agent), await ask("/v1/members", agent)]).toEqual([200, 401]);
+  });
+
   it.each([
     ["TLSv1.3", "forgets"],
     ["TLSv1.3", "keeps"],

@@ -4,7 +4,6 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
 import { MemoryBudget } from "../../base/memory-budget.js";
 import { runAfter } from "../../base/next-tick.js";
 import { isInstance } from "../../base/realms.js";
@@ -89,7 +88,6 @@ export class ClientListener {
       if (error === undefined) options.onRequest(request, response);
       else {
         onRefused(error.error);
-        if (error.error === "no certificate" && this.#acceptor?.endSession(request.socket as TLSSocket)) return;
         sendResponse(request, response, errorResponse(error), true).catch(onError);
       }
     };

@@ -11,13 +11,12 @@ import { createServer, type SecureVersion, type Server, type TLSSocket } from "n
 import { BUN_HINT, runsBefore, warnOfRuntime } from "../../base/old-runtimes.js";
 import { formatAddress } from "../address.js";
 import type { CredentialSource, LoadedCredentials } from "./credentials.js";
-import { checkResumption, expiryOfPeer, isTrustedPeer, peerCertificateOf } from "./trust.js";
+import { checkResumption, expiryOfPeer, peerCertificateOf, verifyPeer } from "./trust.js";
 
 const IS_DENO = "Deno" in globalThis;
 const TICKET_KEY_BYTES = 48;
 /** The fatal alert `certificate_expired`. It is not encrypted, so a client may report a bad record, which is fatal too. */
 const FATAL_ALERT = Buffer.of(21, 3, 3, 0, 2, 2, 45);
-const ignore = () => undefined;
 
 export interface AcceptorOptions {
   readonly credentials: CredentialSource;
@@ -62,12 +61,15 @@ export class Acceptor {
     const authority = String(this.#used.options.ca);
     this.#server.on("secureConnection", (secure) => {
       if (IS_DENO) checkResumption(secure, authority);
-      const expiry = isTrustedPeer(secure) ? expiryOfPeer(secure) : undefined;
-      this.#ticketsExpire = Math.min(this.#ticketsExpire, expiry ?? Number.POSITIVE_INFINITY);
+      const rejection = verifyPeer(secure);
+      const expiry = rejection === undefined ? expiryOfPeer(secure) : undefined;
+      if (expiry !== undefined) this.#ticketsExpire = Math.min(this.#ticketsExpire, expiry);
+      else if (peerCertificateOf(secure).valid_to !== undefined) this.#ticketsExpire = 0;
       const accepted = this.#accepted.get(originOf(secure));
       // A connection that was reset has no origin any more.
       if (accepted === undefined) secure.destroy();
-      else if (expiry === undefined && needsNewSession(secure) && this.endSession(secure)) secure.on("error", ignore);
+      else if (IS_DENO && rejection === "CERT_HAS_EXPIRED" && secure.isSessionReused())
+        this.#endSession(secure, accepted);
       else options.onSecure(secure, accepted, expiry);
     });
     this.#server.on("tlsClientError", (error, secure) => {
@@ -99,25 +101,15 @@ export class Acceptor {
   }
 
   /**
-   * Makes a client's next handshake a full one. New ticket keys do that, for all clients. Deno ignores them, so there a
-   * resumed connection ends with a fatal error, after which a client must forget its session (RFC 5246, 7.2.2).
-   * @returns whether this has ended the connection
+   * Deno ignores ticket keys. So there a resumed connection ends with a fatal error, after which a client must forget
+   * its session (RFC 5246, 7.2.2).
    */
-  endSession(secure: TLSSocket): boolean {
-    this.#ticketsExpire = 0;
-    if (!IS_DENO || !secure.isSessionReused()) return false;
+  #endSession(secure: TLSSocket, accepted: Socket): void {
     const certificate = peerCertificateOf(secure).fingerprint256;
-    const isRepeated = certificate !== undefined && certificate === this.#ended?.certificate;
-    this.#ended = { address: secure.remoteAddress, certificate, isRepeated };
-    this.#accepted.get(originOf(secure))?.end(FATAL_ALERT, () => secure.destroy());
-    return true;
+    this.#ended = { address: secure.remoteAddress, certificate, isRepeated: certificate === this.#ended?.certificate };
+    secure.on("error", () => undefined);
+    accepted.end(FATAL_ALERT, () => secure.destroy());
   }
-}
-
-/** Whether an untrusted client has a certificate to replace. On Deno, one with a foreign certificate may stay anonymous. */
-function needsNewSession(secure: TLSSocket): boolean {
-  const validTo = peerCertificateOf(secure).valid_to;
-  return validTo !== undefined && (!IS_DENO || Date.parse(validTo) < Date.now());
 }
 
 export function originOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {

@@ -38,14 +38,18 @@ const verified = new Map<string, Set<string>>();
 /**
  * Distrusts a resumed session unless this authority has verified its certificate. Deno sets `authorized` for every
  * resumed session, even if its certificate had failed, and all servers of a process share their sessions there.
+ * A certificate that is shown again after its expiry is forgotten: its holder has no other, so ending its sessions
+ * would only make its connections fail.
  */
 export function checkResumption(socket: TLSSocket, authority: string): void {
   const fingerprints = verified.get(authority) ?? new Set();
   verified.set(authority, fingerprints);
-  const { fingerprint256 } = peerCertificateOf(socket);
-  if (fingerprint256 === undefined || !socket.authorized) return;
-  if (!socket.isSessionReused()) fingerprints.add(fingerprint256);
-  else if (!fingerprints.has(fingerprint256)) known.set(socket, "unverified session; connect without resuming it");
+  const { fingerprint256, valid_to = "" } = peerCertificateOf(socket);
+  if (fingerprint256 === undefined) return;
+  if (socket.isSessionReused()) {
+    if (!fingerprints.has(fingerprint256)) known.set(socket, "unverified session; connect without resuming it");
+  } else if (Date.parse(valid_to) < Date.now()) fingerprints.delete(fingerprint256);
+  else if (socket.authorized) fingerprints.add(fingerprint256);
 }
 
 export function isTrustedPeer(socket: TLSSocket): boolean {

@@ -92,6 +92,12 @@ describe.each(["TLSv1.3", "TLSv1.2"] as const)("sessions of %s", (maxVersion) =>
     return { cert: readFileSync(cert), key: readFileSync(key) };
   }
 
+  test("without a certificate prove nothing, and end no other client's", async () => {
+    const own = authority();
+    const stranger = { port: await startSecure(own), maxVersion, ca: readFileSync(own.files(1).ca) };
+    expect(await askAgain(stranger, [asBefore, asBefore])).toEqual(["first: HTTP/1.1 401", "resumed: HTTP/1.1 401"]);
+  });
+
   test("are resumed where a client needs no certificate", async () => {
     const own = authority();
     const security = { credentials: own.credentials(1), isRequired: true, checkAnonymous: () => undefined };
@@ -120,10 +126,10 @@ describe.each(["TLSv1.3", "TLSv1.2"] as const)("sessions of %s", (maxVersion) =>
     ]);
   });
 
-  test.each(["no", "an expired", "a foreign"])("do not lock out a client that had %s certificate", async (kind) => {
+  test.each(["an expired", "a foreign"])("do not lock out a client that had %s certificate", async (kind) => {
     const own = authority();
     makeCertificates(own.directory, { nodes: [], clients: ["late"], days: -1 });
-    const first = kind === "no" ? {} : kind === "a foreign" ? shown(authority()) : shown(own, "late");
+    const first = kind === "a foreign" ? shown(authority()) : shown(own, "late");
     const client = { port: await startSecure(own), maxVersion, ca: readFileSync(own.files(1).ca), ...first };
     expect(await askAgain(client, [asBefore, asBefore, () => Object.assign(client, shown(own))])).toEqual([
       ...["first: HTTP/1.1 401", "first: HTTP/1.1 401", "first: HTTP/1.1 200"],
