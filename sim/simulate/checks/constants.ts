@@ -5,9 +5,10 @@
  */
 
 import type { Machine } from "../../../host/machine/machine.js";
-import { type DataKind, dataKindOf, itemsOf } from "../../../host/machine/plain-data.js";
-import { Guard, isObject, Link } from "../../../host/machine/undo/guard.js";
+import { dataKindOf } from "../../../host/machine/plain-data.js";
+import { Guard, Link } from "../../../host/machine/undo/guard.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
+import { objectsIn } from "./states.js";
 
 /** How messages describe that member. */
 export const WITHOUT_VIEWS = {
@@ -34,13 +35,10 @@ export class Constants {
 
   /** @param state the member's state itself, not a copy */
   note(member: object, state: unknown): void {
-    const objects = new Set([state as object]);
-    for (const object of objects) {
-      const kind = dataKindOf(object);
+    for (const object of objectsIn(state)) {
       const holder = this.#firstHolders.get(object);
       if (holder === undefined) this.#firstHolders.set(object, member);
-      else if (holder !== member && !isOwnView(object, kind)) this.#found.add(object);
-      for (const item of kind === undefined ? [] : itemsOf(object, kind)) if (isObject(item)) objects.add(item);
+      else if (holder !== member && !isOwnView(object)) this.#found.add(object);
     }
   }
 
@@ -56,7 +54,8 @@ export class Constants {
 }
 
 /** Whether handlers get the object itself anyway. A Map or a Set that was frozen before it was stored has a twin. */
-function isOwnView(object: object, kind: DataKind | undefined): boolean {
+function isOwnView(object: object): boolean {
+  const kind = dataKindOf(object);
   if (kind === "Map" || kind === "Set") return !Object.isFrozen(object) || Object.hasOwn(object, "has");
   return kind !== "Object" && kind !== "Array";
 }

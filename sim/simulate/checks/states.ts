@@ -1,15 +1,15 @@
 /** The rules for one state, and its copies. */
 
-import { deserialize, serialize } from "node:v8";
 import { describeError, reasonOf } from "../../../host/base/fs-errors.js";
 import type { Machine } from "../../../host/machine/machine.js";
+import { dataKindOf, itemsOf } from "../../../host/machine/plain-data.js";
 import { checkState } from "../../../host/machine/state-codec.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { type Call, subjectOf } from "../calls.js";
 import type { Simulation } from "../options.js";
 import { showOutcome } from "./agreement.js";
 import { type Coverage, noteWarning } from "./coverage.js";
-import { changeLine, findChange } from "./difference.js";
+import { changeLine, findChange, isObject } from "./difference.js";
 import type { Finding } from "./finding.js";
 import { withVariables } from "./wasm-state.js";
 
@@ -50,11 +50,23 @@ export function noteChangeBeforeThrow(
 /** A deep copy of a state; undefined if it cannot be copied. Another check reports that it is not plain data. */
 export function copyState(state: unknown): unknown {
   try {
-    // Unlike `structuredClone`, this keeps a Buffer.
-    return deserialize(serialize(state));
+    // A Buffer's clone is a Uint8Array. `v8.serialize` would keep it, but put all bytes into one ArrayBuffer.
+    const { buffers, copy } = structuredClone({ copy: state, buffers: [...objectsIn(state)].filter(Buffer.isBuffer) });
+    for (const buffer of buffers) Object.setPrototypeOf(buffer, Buffer.prototype);
+    return copy;
   } catch {
     return undefined;
   }
+}
+
+/** The objects of a state, including itself. */
+export function objectsIn(state: unknown): Set<object> {
+  const objects = new Set([state].filter(isObject));
+  for (const object of objects) {
+    const kind = dataKindOf(object);
+    for (const item of kind === undefined ? [] : itemsOf(object, kind)) if (isObject(item)) objects.add(item);
+  }
+  return objects;
 }
 
 /**
