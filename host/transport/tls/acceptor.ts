@@ -90,7 +90,8 @@ export class Acceptor {
       this.#server.setSecureContext({ ...current.options, minVersion });
       this.#used = current;
     }
-    if (Date.now() >= this.#ticketsExpire) {
+    // On Bun 1.4, `setTicketKeys` throws.
+    if (Date.now() >= this.#ticketsExpire && !runsBefore("bun", "1.5")) {
       this.#server.setTicketKeys(randomBytes(TICKET_KEY_BYTES));
       this.#ticketsExpire = Number.POSITIVE_INFINITY;
     }

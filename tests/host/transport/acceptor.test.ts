@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
-import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { type ConnectionOptions, connect as connectTls, Server } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptor } from "../../../host/transport/tls/acceptor.js";
 import { TestAuthority } from "./certificates.js";
@@ -54,4 +54,26 @@ test("a peer resumes its session until its certificate expires", async () => {
   vi.spyOn(Date, "now").mockReturnValue(later);
   onTestFinished(() => void vi.restoreAllMocks());
   expect(await shakeHands()).toBe("full");
+});
+
+test("Bun 1.4, which cannot change ticket keys, goes on accepting after a foreign certificate", async () => {
+  Object.defineProperty(process.versions, "bun", { value: "1.4.0", configurable: true });
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, "bun"));
+  const setTicketKeys = vi.spyOn(Server.prototype, "setTicketKeys");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const authority = new TestAuthority();
+  const acceptor = new Acceptor({
+    credentials: authority.credentials(1),
+    minVersion: "TLSv1.3",
+    timeoutMs: 300_000,
+    onSecure: (secure) => secure.end("hello"),
+    onFailure: () => undefined,
+  });
+  const server = createServer((socket) => acceptor.accept(socket));
+  await once(server.listen(0, HOST), "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const secureContext = new TestAuthority().unchecked(1, authority).current.context;
+  for (let i = 0; i < 2; i++) expect(await text(connectTls({ host: HOST, port, secureContext }))).toBe("hello");
+  expect(setTicketKeys).not.toHaveBeenCalled();
 });
