@@ -39,20 +39,24 @@ export class HeapMonitor {
     private readonly limit = oldSpaceBytes(),
   ) {}
 
+  viewBytesOf(object: object): number {
+    return this.hasViews ? VIEW_BYTES[dataKindOf(object) as DataKind] : 0;
+  }
+
   /**
    * Warns, at most once, if a state may not fit the heap. It works in steps, and the state must not change.
    * @param shared the objects that occur more than once in it
+   * @param viewBytes the sum of {@link viewBytesOf} over its objects
    */
   *check(
     state: unknown,
     shared: ReadonlySet<object>,
     snapshotBytes: number,
-    objects: number,
+    viewBytes: number,
   ): Generator<undefined, void> {
     const { hasViews, limit } = this;
-    const maxBytes = snapshotBytes * MAX_GROWTH + (hasViews ? objects * VIEW_BYTES.Set : 0);
-    if (this.#hasWarned || maxBytes < limit * STATE_SHARE) return;
-    const bytes = yield* loadedBytes(state, shared, hasViews);
+    if (this.#hasWarned || snapshotBytes * MAX_GROWTH + viewBytes < limit * STATE_SHARE) return;
+    const bytes = viewBytes + (yield* loadedBytes(state, shared));
     if (bytes < limit * STATE_SHARE) return;
     this.#hasWarned = true;
     this.notice({
@@ -72,14 +76,13 @@ function mebibytes(bytes: number): number {
 }
 
 /** Estimates the heap that a copy of the state takes. */
-function* loadedBytes(state: unknown, shared: ReadonlySet<object>, hasViews: boolean): Generator<undefined, number> {
+function* loadedBytes(state: unknown, shared: ReadonlySet<object>): Generator<undefined, number> {
   const unseen = new Set(shared);
   let bytes = 0;
   const enter = (object: object) => {
     if (shared.has(object) && !unseen.delete(object)) return false;
     const kind = dataKindOf(object) as DataKind;
     bytes += ownBytes(object, kind === "Array" && shared.has(object) && isIrregular(object) ? "Object" : kind);
-    if (hasViews) bytes += VIEW_BYTES[kind];
     return true;
   };
   yield* walk(state, { subject: "the state", root: "state", enter, onIrregular() {} });

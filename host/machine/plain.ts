@@ -162,10 +162,13 @@ class PlainStore<State> implements StateStore<State> {
 
   /** Streams the state. Commands wait only while it is encoded, not while it is written. Heartbeats continue. */
   async *snapshot(resume: () => void, mustBeRegular = false): AsyncGenerator<Uint8Array> {
-    const { state, subject, slicer } = this;
-    let objects = 0;
+    const { heap, state, subject, slicer } = this;
+    let viewBytes = 0;
+    const onObject = (object: object) => {
+      viewBytes += heap?.viewBytesOf(object) ?? 0;
+    };
     const hint = ". A command must take that value out of the state";
-    const shared = await slicer.finish(checkState(state, subject, { hint, onObject: () => objects++ }));
+    const shared = await slicer.finish(checkState(state, subject, { hint, onObject }));
     if (mustBeRegular && [...shared].some(isIrregular)) {
       throw new Error(
         `the state of ${subject} has a Buffer, or an array with a hole or an extra property, which the snapshots of ` +
@@ -178,7 +181,7 @@ class PlainStore<State> implements StateStore<State> {
       if (!slicer.hasTime()) await slicer.next();
     }
     const bytes = frames.reduce((sum, { length }) => sum + length, 0);
-    if (this.heap !== undefined) await slicer.finish(this.heap.check(state, shared, bytes, objects));
+    if (heap !== undefined) await slicer.finish(heap.check(state, shared, bytes, viewBytes));
     resume();
     yield* joinFrames(frames);
   }

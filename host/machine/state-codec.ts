@@ -39,7 +39,7 @@ interface CheckOptions {
   /** A sentence to append to an error. */
   readonly hint?: string;
   /** Called once for each object. */
-  readonly onObject?: () => void;
+  readonly onObject?: (object: object) => void;
 }
 
 /**
@@ -68,7 +68,7 @@ export function* checkState(
       shared.add(object);
       return false;
     }
-    onObject?.();
+    onObject?.(object);
     if (newest.size === OBJECTS_PER_SET) {
       full.push(newest);
       newest = new Set();

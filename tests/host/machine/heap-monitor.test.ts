@@ -3,6 +3,7 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { oldSpaceBytes } from "../../../host/base/system.js";
 import { defineMachine } from "../../../host/index.js";
+import { HeapMonitor } from "../../../host/machine/heap-monitor.js";
 import { VirtualCluster } from "../replica/virtual-cluster.js";
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -54,6 +55,21 @@ it.each([
   ["bytes, which lie outside the heap", new Uint8Array(2 << 20)],
 ])("a replica without views does not warn of %s", async (_, value) => {
   expect(await noticesOf(value)).toEqual([]);
+});
+
+it("views that fit cost a snapshot no further pass over the state", async () => {
+  const { check } = HeapMonitor.prototype;
+  const rows = new Map(many(1000, (id) => [id, { id }]));
+  const passes: number[] = [];
+  const spy = vi.spyOn(HeapMonitor.prototype, "check").mockImplementation(function* (this: HeapMonitor, ...args) {
+    const forEach = vi.spyOn(Map.prototype, "forEach");
+    for (const _ of check.apply(this, args));
+    passes.push(forEach.mock.contexts.filter((map) => map === rows).length);
+    forEach.mockRestore();
+    yield;
+  });
+  await noticesOf(rows, true).finally(() => spy.mockRestore());
+  expect(passes).toEqual([0, 0]);
 });
 
 it("the last flag sets the limit, in either spelling", () => {
