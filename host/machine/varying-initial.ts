@@ -14,6 +14,10 @@ export function hasVaryingInitial({ initial, undoLog, withPin }: Machine): boole
       hasReadClock ||= key === "now";
       return Reflect.get(target, key);
     },
+    apply(target) {
+      hasReadClock = true;
+      return target();
+    },
     construct(target, args, subclass) {
       hasReadClock ||= args.length === 0;
       return Reflect.construct(target, args, subclass);

@@ -29,6 +29,7 @@ it.each([
   ["the time", () => Date.now()],
   ["the second", () => Math.floor(Date.now() / 1000)],
   ["the day", () => new Date().toDateString()],
+  ["the time as text", () => Date()],
   ["an id", () => crypto.randomUUID()],
 ])("and keeps %s that it has stored", async (_, since) => {
   const cluster = new Deployment(1);
