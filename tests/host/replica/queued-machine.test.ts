@@ -8,7 +8,8 @@ function queueOfThreePieces(): QueuedMachine {
     resume();
     for (const byte of [1, 2, 3]) yield Uint8Array.of(byte);
   }
-  const [interpreter, slicer, ignore] = [{ snapshotHead: () => [] }, { hasTime: () => true }, () => {}];
+  const interpreter = { snapshotHead: () => [], versions: {} };
+  const [slicer, ignore] = [{ hasTime: () => true }, () => {}];
   return new QueuedMachine({
     interpreter,
     store: { snapshot },

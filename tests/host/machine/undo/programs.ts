@@ -10,7 +10,15 @@ type Collection = Map<unknown, unknown> | Set<unknown>;
 
 const KEYS = ["a", "b", "c", "d", "2", "10", "of", "size", "length"];
 const SCALARS = [0, 1, 2, 3, -0, Number.NaN, 7n, "a", "b", "", true, null, undefined];
-const SET_OPERATIONS = ["union", "intersection", "difference", "symmetricDifference", "isSubsetOf", "isDisjointFrom"];
+const SET_OPERATIONS = [
+  "union",
+  "intersection",
+  "difference",
+  "symmetricDifference",
+  "isSubsetOf",
+  "isSupersetOf",
+  "isDisjointFrom",
+];
 const range = (length: number) => Array.from({ length }, (_, at) => at);
 
 /** The collections lie on both sides of each size at which the undo log changes its method. */
