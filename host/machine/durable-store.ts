@@ -54,6 +54,7 @@ export interface Isolation<Store> {
   read(store: Store, query: () => unknown): Promise<unknown>;
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
+  verifyIndexes(store: Store): Promise<void>;
   markMalformed(store: Store): Promise<void>;
   keepAside(store: Store): void;
   release(store: Store): string;
@@ -226,6 +227,7 @@ function isolationOf<Store>(
     followRules: (rules) => hooks.followRules(current(), rules, owner),
     read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
+    verifyIndexes: () => hooks.verifyIndexes(current()),
     markMalformed: () => hooks.markMalformed(current()),
     keepAside: () => hooks.keepAside(current()),
     release: () => hooks.release(current()),

@@ -302,6 +302,8 @@ export interface CommandIsolation {
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */
   isFirstState(): boolean;
+  /** Rejects if an index is damaged. Commands continue meanwhile. */
+  verifyIndexes(): Promise<void>;
   /** Marks the store as malformed, so that the next start rebuilds it, unless a snapshot is restored first. */
   markMalformed(): Promise<void>;
   /** Makes the next restore of a snapshot keep the store's present contents in another file. */

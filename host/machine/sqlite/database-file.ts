@@ -34,6 +34,8 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   #isClosed = false;
   /** The time from which the indexes are due for a check. */
   #indexesDueAt = 0;
+  /** Ends the latest check of the indexes. */
+  #indexCheck: AbortController | undefined;
 
   /**
    * @param reader undefined if the application locks the database exclusively
@@ -155,6 +157,11 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     };
   }
 
+  /** Checks the indexes through the second connection, if there is one. */
+  async verifyIndexes(): Promise<void> {
+    if (this.reader !== undefined && this.#areIndexesDue) await this.#checkIndexes();
+  }
+
   get #checked(): Database {
     return (this.reader ?? this.writer).db;
   }
@@ -163,11 +170,17 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     return performance.now() >= this.#indexesDueAt;
   }
 
-  /** Call this without a pin. The check takes long, and the write-ahead log would grow all that time. */
+  /**
+   * Call this without a pin. The check takes long, and the write-ahead log would grow all that time. It would also
+   * prolong another reader's pin, so it gives way to that reader, which makes the check afterwards.
+   */
   async #checkIndexes(): Promise<void> {
+    if (this.#pins > 0) return;
     const begun = performance.now();
-    await checkIndexes(this.#checked);
-    this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
+    this.#indexCheck = new AbortController();
+    const { signal } = this.#indexCheck;
+    await checkIndexes(this.#checked, signal);
+    if (!signal.aborted) this.#indexesDueAt = begun + IDLE_PER_COST * (performance.now() - begun);
   }
 
   /**
@@ -193,6 +206,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#indexCheck?.abort();
     releaseTemporaryDirectory(this.writer.raw, this.path);
     this.reader?.close();
     this.writer.close();
@@ -211,6 +225,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
       this.reader?.db.exec(`BEGIN; SELECT * FROM ${INDEX_TABLE}`);
     }
     this.#pins++;
+    this.#indexCheck?.abort();
     let isHeld = true;
     return () => {
       if (isHeld && --this.#pins === 0 && !this.#isClosed) this.reader?.reset();

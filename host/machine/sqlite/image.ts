@@ -7,6 +7,7 @@
 
 import { readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { TIME_SLICER } from "../../base/time-slicer.js";
 import { type Queryable, selectNumber, valuesOf } from "./driver.js";
 
 /** The size of the pieces in which the database is read: a multiple of every page size. */
@@ -41,7 +42,7 @@ export async function* readImage(file: FileHandle, walPath: string, image: Image
       await fill(file, piece, start, "Deno" in globalThis);
       for (let at = 0; wal !== undefined && at < piece.length; at += pageBytes) {
         const offset = moved?.get(start + at);
-        if (offset !== undefined) await fill(wal, piece.subarray(at, at + pageBytes), offset);
+        if (offset !== undefined) await fill(wal, piece.subarray(at, at + pageBytes), offset, true);
       }
       yield piece;
     }
@@ -50,20 +51,24 @@ export async function* readImage(file: FileHandle, walPath: string, image: Image
   }
 }
 
-/** By a page's offset in the database, the offset of its newest copy in the log. */
+/**
+ * By a page's offset in the database, the offset of its newest copy in the log. The log is read synchronously, as SQLite
+ * does: with a tick for each frame, commands would lengthen it many times over meanwhile.
+ */
 async function locatePages(wal: FileHandle, { frames, pageBytes }: Image): Promise<Map<number, number>> {
   const offsets = new Map<number, number>();
   const pageNumber = Buffer.alloc(4);
   for (let frame = 0; frame < frames; frame++) {
     const at = WAL_HEADER_BYTES + frame * (FRAME_HEADER_BYTES + pageBytes);
-    await fill(wal, pageNumber, at);
+    await fill(wal, pageNumber, at, true);
+    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
     offsets.set((pageNumber.readUInt32BE() - 1) * pageBytes, at + FRAME_HEADER_BYTES);
   }
   return offsets;
 }
 
 /** Reads until `into` is full or the file ends. */
-async function fill(file: FileHandle, into: Uint8Array, position: number, isSync = false): Promise<void> {
+async function fill(file: FileHandle, into: Uint8Array, position: number, isSync: boolean): Promise<void> {
   for (let at = 0, bytesRead = 1; at < into.length && bytesRead > 0; at += bytesRead) {
     if (isSync) bytesRead = readSync(file.fd, into, at, into.length - at, position + at);
     else ({ bytesRead } = await file.read(into, at, into.length - at, position + at));

@@ -50,11 +50,14 @@ export function findMiscounted(db: Queryable, rows: ReadonlyMap<string, number>)
   ];
 }
 
-/** Finds the tables with an index that seems to lack a row. Commands may run meanwhile. */
-export async function findUnindexed(db: Queryable): Promise<string[]> {
+/**
+ * Finds the tables with an index that seems to lack a row. Commands may run meanwhile.
+ * @param signal ends the search early
+ */
+export async function findUnindexed(db: Queryable, signal?: AbortSignal): Promise<string[]> {
   const tables = new Set<string>();
   for (const index of listIndexes(db)) {
-    if (await hasAllRows(db, index).catch(() => false)) continue;
+    if (await hasAllRows(db, index, signal).catch(() => false)) continue;
     // A command may have dropped or replaced the index.
     if (listIndexes(db).some(({ name, sql }) => name === index.name && sql === index.sql)) tables.add(index.owner);
   }
@@ -65,11 +68,12 @@ function listIndexes(db: Queryable): Index[] {
   return selectRows<Index>(db, ["owner", "name", "sql", "primaryKey"], INDEXES);
 }
 
-async function hasAllRows(db: Queryable, index: Index): Promise<boolean> {
+async function hasAllRows(db: Queryable, index: Index, signal: AbortSignal | undefined): Promise<boolean> {
   const columns = index.primaryKey === null ? undefined : keysOf(db, index.primaryKey).filter(({ key }) => key === 1);
   const keys = columns?.map(({ coll, name }) => `${quoteName(name)} COLLATE ${quoteName(coll)}`) ?? ["_rowid_"];
   const queryOf = countMissing(db, index);
   for (const range of rangesOf(db, rowsOf(index), keys, "1")) {
+    if (signal?.aborted) break;
     if (selectNumber(db, queryOf(range)) > 0) return false;
     if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
   }

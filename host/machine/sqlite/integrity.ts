@@ -33,8 +33,8 @@ export async function checkStructure(db: SqliteDatabase): Promise<void> {
 }
 
 /** Follows {@link checkStructure}, and looks up each row in each index. The database may change meanwhile. */
-export async function checkIndexes(db: SqliteDatabase): Promise<void> {
-  if (!isSmall(db)) checkTables(db, await findUnindexed(db));
+export async function checkIndexes(db: SqliteDatabase, signal?: AbortSignal): Promise<void> {
+  if (!isSmall(db)) checkTables(db, await findUnindexed(db, signal));
 }
 
 function isSmall(db: SqliteDatabase): boolean {

@@ -152,6 +152,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       read: (db, query) => fileOf(db).writer.read(query),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
+      verifyIndexes: (db) => fileOf(db).verifyIndexes(),
       markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),
       keepAside: (db) => void keptAside.add(db),
       release: () => release,

@@ -74,8 +74,8 @@ export class LoneStart {
     // The node emits a notice if the snapshot fails.
     if (hasReplayed || hasOldLog || versions.hasPassedUnknownVersion || isUnique())
       await node.snapshot().catch(() => undefined);
-    // A member of a cluster checks its indexes at its first comparison. The queue reports any damage.
-    if (this.isAlone) queue.checkStore().catch(() => undefined);
+    // A member of a cluster checks its indexes at its first comparison.
+    if (this.isAlone) queue.verifyIndexes();
   }
 
   #describeReplay(): string {

@@ -215,12 +215,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     return this.#stream((resume) => this.#readComparedState(resume));
   }
 
-  /** Has SQLite's store look for damage, as it does after a comparison. Commands continue, and `onReadError` reports. */
-  async checkStore(): Promise<void> {
-    const { store } = this.#options;
-    if (store.durability?.isolation === undefined) return;
-    const nothing = { method: "", read: () => [] };
-    for await (const _ of this.#stream((resume) => store.comparedState?.(resume, nothing) ?? []));
+  /** Has the store check its indexes in the background. */
+  verifyIndexes(): void {
+    const { onReadError, store } = this.#options;
+    store.durability?.isolation?.verifyIndexes().catch(onReadError);
   }
 
   /** Reads the state for a comparison. If it throws, the member takes no part in this comparison. */

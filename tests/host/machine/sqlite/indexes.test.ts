@@ -167,6 +167,21 @@ describe.skipIf(WITHOUT_SQLITE[0])("the check of indexes", () => {
     expect(digest).not.toHaveBeenCalled();
   });
 
+  it("gives way to a snapshot, whose hold on the write-ahead log it would prolong", async () => {
+    const directory = temporaryDirectory();
+    damage(create(SCHEMAS[0] as string, directory));
+    const machine = defineDurableMachine({ name: "users", ...sqliteStore(openDatabase), commands: {} });
+    const store = await machine.openStore({ id: 1, directory: async () => directory, slicer: TIME_SLICER });
+    onTestFinished(async () => store.close?.());
+    const snapshot = store.snapshot(() => undefined) as AsyncGenerator<Uint8Array>;
+    await snapshot.next();
+    await store.durability?.isolation?.verifyIndexes();
+    const finish = async () => {
+      for await (const _ of snapshot);
+    };
+    await expect(finish()).rejects.toThrow("missing from index names");
+  });
+
   it("rebuilds those of a snapshot, which all members may have", async () => {
     const machine = defineDurableMachine({ name: "users", ...sqliteStore(openDatabase), commands: {} });
     const [directory, notice] = [temporaryDirectory(), vi.fn()];
