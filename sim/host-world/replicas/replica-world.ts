@@ -87,7 +87,9 @@ export class ReplicaWorld extends World implements ReplicaContext {
 
   mayDamage({ id }: { readonly id: number }): boolean {
     if (!this.faults.on || this.operator.isBusy || this.members.length < MIN_MEMBERS_FOR_DAMAGE) return false;
-    return this.members.every((host) => host.id === id || !host.isDamaged);
+    // A new cluster waits for all its members, so nobody could replace one that is lost before it has begun.
+    const hasBegun = this.hosts.some(({ replica }) => (replica?.version ?? 0) > 0);
+    return hasBegun && this.members.every((host) => host.id === id || !host.isDamaged);
   }
 
   addHost(): ReplicaHost {

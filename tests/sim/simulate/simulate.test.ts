@@ -149,6 +149,11 @@ describe("a correct machine", () => {
     expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
   });
 
+  it("is not blamed for a disk that rots before the cluster has begun", async () => {
+    const options = { generate: { add: () => 1 }, program: none, seed: 44858578346738, runs: 1 };
+    expect(await simulate(counter, options)).toMatchObject({ runs: 1 });
+  });
+
   longTest("does not wait for a fault that cannot occur", async () => {
     const summary = await simulate(counter, {
       generate: { add: () => 1 },
