@@ -120,10 +120,7 @@ export interface ComparisonPolicy {
    * @internal
    */
   parts?(): Readonly<Record<string, string>> | undefined;
-  /**
-   * The commands that have thrown on this node, and so are missing from its state.
-   * @internal
-   */
+  /** @internal */
   failures?(): Failures;
   /**
    * Decides `RaftNode.isCorrupt`, for a caller that knows more than the comparison. It then hands over the lead itself.

@@ -26,10 +26,10 @@ import {
   decisionOf,
   describeVerdict,
   differingParts,
+  type Failures,
   isTieBreak,
   judge,
   NO_CORRUPTION,
-  type Round,
   sortedIds,
 } from "./verdict.js";
 
@@ -67,8 +67,7 @@ interface Digest {
   readonly decision?: Decision | undefined;
   /** Whether the member can tell the hashes of its state's parts. */
   readonly hasParts?: boolean;
-  /** See `Failures.knownAfter`. Undefined if the member counts no failures. */
-  readonly failuresAfter?: number | undefined;
+  readonly failures?: Failures | undefined;
 }
 
 type Parts = Readonly<Record<string, string>>;
@@ -87,8 +86,6 @@ type Request =
   | { readonly get: "result"; readonly isOverdue?: boolean }
   /** Asks for the parts of the digest at this index. It is sent only if the digests differ. */
   | { readonly get: "parts"; readonly index: number }
-  /** Asks how many commands between these indexes have thrown. It is sent only if the digests differ. */
-  | { readonly get: "failures"; readonly after: number; readonly index: number }
   | Announcement;
 
 export interface StateComparisonOptions extends StateHasherOptions {
@@ -282,18 +279,18 @@ export class StateComparison {
     };
     await Promise.all(holders.map(ask));
     const digests = new Map([...responses].map(([member, { text }]) => [member, text]));
-    const [parts = [], failures] =
-      new Set(digests.values()).size > 1
-        ? await Promise.all([this.#findParts(request.index, responses), this.#countFailures(request.index, responses)])
-        : [];
+    const parts = new Set(digests.values()).size > 1 ? await this.#findParts(request.index, responses) : [];
     this.#lastRound = context.now();
     onDigests?.(digests);
     const learners = members.filter((member) => !hasRole(member, MemberRole.VOTER)).map((member) => member.id);
     const rule = policy?.rule?.() ?? "majority";
-    const trusted = policy?.trusted?.();
-    const round = { index: request.index, digests, members: holders, learners, rule, trusted, failures };
+    const round = { index: request.index, digests, members: holders, learners, rule, trusted: policy?.trusted?.() };
+    const failuresOf = (member: NodeId) => responses.get(member)?.failures;
     // The only state is the right one.
-    const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, round);
+    const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, {
+      ...round,
+      failuresOf,
+    });
     const result = parts.length > 0 ? { ...verdict, parts } : verdict;
     const compared = digests.size >= Math.min(2, holders.length) ? holders.filter((each) => digests.has(each)) : [];
     const announcement = { get: "nothing", result, compared, counts } as const;
@@ -326,22 +323,6 @@ export class StateComparison {
     return differingParts(states.filter((state) => state !== null && state !== undefined));
   }
 
-  /** Counts the failures among the commands that all members of a round remember. See `Round.failures`. */
-  async #countFailures(index: number, responses: ReadonlyMap<NodeId, Digest>): Promise<Round["failures"]> {
-    const { context, policy } = this.#options;
-    const after = Math.max(...[...responses.values()].map(({ failuresAfter }) => failuresAfter ?? index));
-    if (after >= index) return undefined;
-    const counts = new Map<NodeId, number>();
-    const ask = async (member: NodeId) => {
-      const count = await (member === context.id
-        ? policy?.failures?.().count(after, index)
-        : this.#ask<number>(member, { get: "failures", after, index }));
-      if (count !== undefined) counts.set(member, count);
-    };
-    await Promise.all([...responses.keys()].map(ask));
-    return counts.size === responses.size ? counts : undefined;
-  }
-
   #partsAt(index: number): Parts | null {
     return (this.#parts?.index === index && this.#parts.hashes) || null;
   }
@@ -356,8 +337,6 @@ export class StateComparison {
     if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
     if (request.get === "digest") return encodeJson(await this.#countedDigest(request));
     if (request.get === "parts") return encodeJson(this.#partsAt(request.index));
-    if (request.get === "failures")
-      return encodeJson(this.#options.policy?.failures?.().count(request.after, request.index));
     this.#receive(request);
     return encodeJson(null);
   }
@@ -375,7 +354,7 @@ export class StateComparison {
   /** Sends a request to a member; undefined if it does not answer. */
   async #ask<T = Corruption>(member: NodeId, request: Request): Promise<T | undefined> {
     const { electionTimeout } = this.#options.context.core.plan;
-    // A verdict waits for the parts, which only explain it.
+    // A verdict waits for the parts.
     const timeout = request.get === "digest" ? request.timeout : request.get === "parts" ? electionTimeout : TIMEOUT_MS;
     try {
       return decodeJson<T>(
@@ -395,13 +374,13 @@ export class StateComparison {
     const { decision, isCorrupt: isOutlier } = this;
     const hashes = policy?.parts?.();
     this.#parts = { index, hashes };
-    const failuresAfter = policy?.failures?.().knownAfter;
+    const failures = policy?.failures?.();
     return {
       text,
       counts: this.#order.countDigest(),
       isOutlier,
       decision,
-      failuresAfter,
+      failures,
       ...(hashes && { hasParts: true }),
     };
   }

@@ -69,14 +69,13 @@ export interface Round {
   readonly rule: Rule;
   /** See `ComparisonPolicy.trusted`. */
   readonly trusted?: readonly NodeId[] | undefined;
-  /** By member, how many of the same commands have thrown there. Undefined unless all that took part have said so. */
-  readonly failures?: ReadonlyMap<NodeId, number> | undefined;
+  failuresOf?(member: NodeId): Failures | undefined;
 }
 
+/** The indexes of the commands that have thrown on a member. It remembers only those after the index `after`. */
 export interface Failures {
-  /** The member does not remember the commands up to this index. */
-  readonly knownAfter: number;
-  count(after: number, last: number): number;
+  readonly after: number;
+  readonly indexes: readonly number[];
 }
 
 export function sortedIds(...lists: (readonly NodeId[])[]): NodeId[] {
@@ -110,9 +109,11 @@ export function judge(before: Corruption, round: Round): Corruption {
 }
 
 /** Groups members by their digests, in the order in which the groups win a tie-break. */
-function groupsOf(compared: readonly NodeId[], { digests, failures, learners = [] }: Round): NodeId[][] {
+function groupsOf(compared: readonly NodeId[], { digests, failuresOf, index, learners = [] }: Round): NodeId[][] {
   const canLead = (group: NodeId[]) => Number(group.some((id) => !learners.includes(id)));
-  const failed = (group: NodeId[]) => Math.min(...group.map((id) => failures?.get(id) ?? 0));
+  const after = Math.max(...compared.map((id) => failuresOf?.(id)?.after ?? index));
+  const count = (id: NodeId) => failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index).length ?? 0;
+  const failed = (group: NodeId[]) => Math.min(...group.map(count));
   return [...new Set(compared.map((id) => digests.get(id)))]
     .map((digest) => compared.filter((id) => digests.get(id) === digest))
     .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || failed(one) - failed(other));

@@ -25,7 +25,7 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   ],
   "replica/divergence/verdicts": [
     ["drops-an-acknowledged-command", "Among equal groups, the one on which fewer commands have thrown serves.",
-      COMPARISON, "counts.size === responses.size ? counts", "counts.size < 0 ? counts"],
+      COMPARISON, "responses.get(member)?.failures", "responses.get(-member)?.failures"],
     ["blames-previous-for-an-old-difference", "A member that differed before a roll-out keeps its state.",
       "host/replica/divergence/previous-guard.ts", "? [] : differingPeers;", "? [] : differingPeers.slice(0, 0);"],
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],

@@ -238,6 +238,13 @@ describe("a command that throws on some members only", () => {
     expect(await cluster.answers()).toBe("a a");
   });
 
+  it("is kept after more errors than the members remember", async () => {
+    const cluster = await new Cluster(orders, "ab").run();
+    await send(cluster, ...Array<string>(1100).fill("ab"), "a");
+    await cluster.sleep(1000);
+    expect(await cluster.answers()).toBe("- a");
+  });
+
   it("counts only among the commands that all members remember", async () => {
     const cluster = await new Cluster(orders, "ab").run();
     await send(cluster, "ab", "ab");
