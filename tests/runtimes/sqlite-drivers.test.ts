@@ -101,6 +101,18 @@ it.each(["Bun 1.3", "Bun"] as const)(
   },
 );
 
+it("Bun 1.3: a default that reads the clock refuses only the rows that need it", async () => {
+  const source = `${IMPORTS} ${DRIVER}
+    const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),
+      migrations: ["CREATE TABLE t (made DEFAULT CURRENT_TIMESTAMP)"],
+      commands: { run: (db, sql) => db.run(sql).changes } }), { data: "data" });
+    await replica.commands.run("INSERT INTO t DEFAULT VALUES").catch((error) => console.log(error.message));
+    console.log(String(await replica.commands.run("INSERT INTO t VALUES ('2027-01-01')")));
+    await replica.stop();`;
+  const { directory } = new Project().write({ "main.mjs": source });
+  expect(await run(directory, RUNTIMES["Bun 1.3"], ["main.mjs"])).toMatch(/CURRENT_TIMESTAMP .* another value.*\n1$/);
+});
+
 it("Bun 1.3: a part of a script that has no words is still a syntax error", async () => {
   const source = `${IMPORTS} ${DRIVER}
     const replica = await startReplica(defineDurableMachine({ name: "rows", ...sqliteStore((file) => new Database(file)),

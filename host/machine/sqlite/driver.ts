@@ -28,6 +28,7 @@ export interface Statement<Row = unknown> {
   [Symbol.iterator]?(): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
   setReadBigInts?(isOn: boolean): void;
+  finalize?(): void;
 }
 
 /** The columns of a row, which an option of the connection may have made an array. Empty without a row. */

@@ -130,8 +130,8 @@ function explain(db: Queryable, statement: string): Instruction[] {
   try {
     const explained: Statement = db.prepare(`EXPLAIN ${withoutParameters(statement)}`);
     const rows = (explained.all?.() ?? []) as object[];
-    // Bun leaves an EXPLAIN running after `all`, but not after `get`.
-    explained.get();
+    // Bun leaves an EXPLAIN running, and then no savepoint can end.
+    explained.finalize?.();
     return rows
       .map(valuesOf)
       .map(([, opcode, , p2, , p4]) => ({ opcode, register: Number(p2), text: String(p4).toLowerCase() }));
