@@ -21,7 +21,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: campaign
-          image: metalraft:3.0.0
+          image: metalraft:3.1.0
           args:
             [
               sim,

@@ -19,7 +19,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: check
-          image: metalraft:3.0.0
+          image: metalraft:3.1.0
           args: [check, --world, "$(JOB_COMPLETION_INDEX)", --jobs, "2", --memory, "6000", --no-self-check, --json]
           securityContext:
             { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }

@@ -6,7 +6,7 @@ cluster: ""
 
 image:
   repository: metalraft
-  # Empty: the chart's appVersion. May have a digest: 3.0.0@sha256:...
+  # Empty: the chart's appVersion. May have a digest: 3.1.0@sha256:...
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
