@@ -49,9 +49,16 @@ it("also if a migration has stored the time", async () => {
   expect(await run(cluster, next)).toEqual([3, stored]);
 });
 
-it("an initial that does not vary can still gain a field after a crash", async () => {
+/** As a library copies a date, which it knows by its constructor. */
+const copy = (type: unknown) => (type === Date ? new Date(0) : ({} as Date));
+
+it.each([
+  ["a fixed date", () => new Date(0).getTime()],
+  ["a copy that depends on the class Date", (type: unknown) => Number(copy(type))],
+  ["a call that depends on the class Date", (type: unknown) => copy(type).getTime()],
+])("an initial with %s can still gain a field after a crash", async (_, timeOf) => {
   const cluster = new Deployment(1);
-  const since = () => new Date(0).getTime();
+  const since = timeOf.bind(undefined, Date);
   await run(cluster, visits(since));
   expect(await run(cluster, visits(since, {}, { fee: 0 }))).toEqual([2, 0]);
 });
