@@ -22,8 +22,8 @@ import type { NodeId } from "../../traits/transport.js";
  *   report          none, unless all agree
  *   majority        a majority of those that took part
  *   largest group   a majority of all members, or else the earlier winners. If those differ, or there are none, it is
- *                   the largest group with a voter. Among equals, it is the one on which the fewest commands have
- *                   thrown, because another member may have acknowledged those, and then the one with the lowest id
+ *                   the largest group with a voter. Among equals, it is the one that has kept the first command
+ *                   that threw on the other, because it may have acknowledged it, and then the one with the lowest id
  */
 export type Rule = "report" | "majority" | "largest group";
 
@@ -112,11 +112,16 @@ export function judge(before: Corruption, round: Round): Corruption {
 function groupsOf(compared: readonly NodeId[], { digests, failuresOf, index, learners = [] }: Round): NodeId[][] {
   const canLead = (group: NodeId[]) => Number(group.some((id) => !learners.includes(id)));
   const after = Math.max(...compared.map((id) => failuresOf?.(id)?.after ?? index));
-  const count = (id: NodeId) => failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index).length ?? 0;
-  const failed = (group: NodeId[]) => Math.min(...group.map(count));
+  const thrownOn = ([id = 0]: NodeId[]) => failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index) ?? [];
+  // Only the first command counts, because keeping it may be the reason for later refusals.
+  const firstLost = (group: NodeId[], other: NodeId[]) => {
+    const shared = new Set(thrownOn(other));
+    return thrownOn(group).find((at) => !shared.has(at)) ?? index + 1;
+  };
+  const byLosses = (one: NodeId[], other: NodeId[]) => firstLost(other, one) - firstLost(one, other);
   return [...new Set(compared.map((id) => digests.get(id)))]
     .map((digest) => compared.filter((id) => digests.get(id) === digest))
-    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || failed(one) - failed(other));
+    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || byLosses(one, other));
 }
 
 /** Applies the rule "largest group". */

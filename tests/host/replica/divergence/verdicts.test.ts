@@ -192,10 +192,13 @@ describe("a command that throws on some members only", () => {
     ["ab", ["a"], "- a"],
     ["ab", ["b"], "b -"],
     ["ab", ["ab", "a", "b", "a"], "- a,a"],
+    // Later refusals may follow from the command that was kept, as after a withdrawal.
+    ["ab", ["b", "a", "a"], "b -"],
+    ["ab", ["a", "b", "b"], "- a"],
     ["abc", ["a", "b"], "- - a,b"],
     ["abcd", ["ab"], "- - ab ab"],
     ["abcde", ["ab", "ab", "cd", "ae"], "- - ab,ab,ae ab,ab,ae -"],
-  ])("leaves %s, after %j, with the largest group that has kept the most", async (settings, inputs, answers) => {
+  ])("leaves %s, after %j, with the largest group that has kept the first", async (settings, inputs, answers) => {
     const cluster = await new Cluster(orders, settings).run();
     await send(cluster, ...inputs);
     await cluster.sleep(1000);
