@@ -32,6 +32,34 @@ test("a member that lags is not compared before it has reached the index", async
   expect([cluster.member(lagging).node.status.leader, cluster.said(leader, "corrupt")]).toEqual([leader, []]);
 });
 
+test.each([
+  ["entries", false],
+  ["a snapshot", true],
+])("a member that passes the index of a round by %s raises no alarm", async (_, isCompacted) => {
+  const cluster = await DiskCluster.with(1, COMPARED);
+  const [leader, lagging] = await cluster.roles();
+  const { node } = cluster.member(leader);
+  await cluster.sleep(3000);
+  // It gets the request for its digest, and nothing of the log.
+  cluster.network.filter = (_from, to, bytes) => to !== lagging || isPacket(bytes);
+  await cluster.write(3);
+  const round = node.compareStates();
+  // The log stays back to the older of two snapshots.
+  for (let count = 0; count < 2; count++) {
+    await cluster.write(100, 20);
+    if (isCompacted) await cluster.settle(node.snapshot());
+  }
+  const hasEntries = (bytes: Uint8Array) =>
+    !isPacket(bytes) && bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
+  cluster.network.filter = (_from, to, bytes) => !isCompacted || to !== lagging || !hasEntries(bytes);
+  const isComplete = await cluster.settle(round);
+  cluster.network.filter = () => true;
+  await cluster.converged();
+  expect(cluster.ids.flatMap((id) => cluster.said(id, "corrupt"))).toEqual([]);
+  // A snapshot skips the state that the round asks for, so the member abstains.
+  expect(isComplete).toBe(!isCompacted);
+});
+
 test.each([0, 1])(
   "the odd one out serves no reads and does not lead, until it agrees again: member %i",
   async (nth) => {
