@@ -621,6 +621,26 @@ describe.skipIf(WITHOUT_SQLITE[0])("databases", () => {
     expect(await cluster.answers()).toBe(answers);
   });
 
+  it.each([
+    ["all agree", "aaa", [], true],
+    ["one differs", "aab", [], false],
+    ["one that differs is down", "aab", [3], false],
+    ["one that agrees is down", "aaa", [2], false],
+  ])("of an earlier release become strict only by an agreement of all: %s", async (_, settings, down, isProven) => {
+    const initial = (db: Database) => void db.exec("CREATE TABLE notes (line)");
+    const cluster = new Cluster((setting) => table(setting, { initial }), settings);
+    await cluster.run(cluster.ids, cluster.earlierRelease);
+    await cluster.diverge("note");
+    await cluster.run();
+    await cluster.stop(...down);
+    const up = cluster.ids.filter((id) => cluster.running.has(id));
+    await cluster.run(up, {}, (setting) => table(setting, { initial, strict: true }));
+    await cluster.compare();
+    expect(up.map((id) => cluster.operationsOf(id).parts.record.facts.isProven === true)).toEqual(
+      up.map(() => isProven),
+    );
+  });
+
   it("of strict members leave those tables out too", async () => {
     const cluster = new Cluster((setting) => table(setting, { strict: true }), "aaa");
     await cluster.run();
