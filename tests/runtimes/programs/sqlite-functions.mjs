@@ -5,6 +5,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
 
+// SQLite computes in UTC. This zone has other minutes and hours, and often another day.
+process.env.TZ = "Pacific/Chatham";
+
 const driver = await import(process.argv[2]);
 const Database = driver.DatabaseSync ?? driver.Database ?? driver.default;
 const open = (file) => new Database(file);
