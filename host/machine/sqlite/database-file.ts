@@ -34,7 +34,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   #isClosed = false;
   /** The time from which the indexes are due for a check. */
   #indexesDueAt = 0;
-  /** Ends the latest check of the indexes. */
+  /** Ends the latest check of the indexes. Give it a reason: the stack of the default one keeps the replica alive. */
   #indexCheck: AbortController | undefined;
 
   /**
@@ -206,7 +206,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#indexCheck?.abort();
+    this.#indexCheck?.abort("closed");
     releaseTemporaryDirectory(this.writer.raw, this.path);
     this.reader?.close();
     this.writer.close();
@@ -225,7 +225,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
       this.reader?.db.exec(`BEGIN; SELECT * FROM ${INDEX_TABLE}`);
     }
     this.#pins++;
-    this.#indexCheck?.abort();
+    this.#indexCheck?.abort("pinned");
     let isHeld = true;
     return () => {
       if (isHeld && --this.#pins === 0 && !this.#isClosed) this.reader?.reset();
