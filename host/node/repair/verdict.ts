@@ -22,8 +22,8 @@ import type { NodeId } from "../../traits/transport.js";
  *   report          none, unless all agree
  *   majority        a majority of those that took part
  *   largest group   a majority of all members, or else the earlier winners. If those differ, or there are none, it is
- *                   the largest group with a voter. Among equals, it is the one that has kept the first command
- *                   that threw on the other, because it may have acknowledged it, and then the one with the lowest id
+ *                   the largest group with a voter. Among equals, it is one that has kept every command that
+ *                   any member has kept, and so may have acknowledged, and then the one with the lowest id
  */
 export type Rule = "report" | "majority" | "largest group";
 
@@ -112,16 +112,13 @@ export function judge(before: Corruption, round: Round): Corruption {
 function groupsOf(compared: readonly NodeId[], { digests, failuresOf, index, learners = [] }: Round): NodeId[][] {
   const canLead = (group: NodeId[]) => Number(group.some((id) => !learners.includes(id)));
   const after = Math.max(...compared.map((id) => failuresOf?.(id)?.after ?? index));
-  const thrownOn = ([id = 0]: NodeId[]) => failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index) ?? [];
-  // Only the first command counts, because keeping it may be the reason for later refusals.
-  const firstLost = (group: NodeId[], other: NodeId[]) => {
-    const shared = new Set(thrownOn(other));
-    return thrownOn(group).find((at) => !shared.has(at)) ?? index + 1;
-  };
-  const byLosses = (one: NodeId[], other: NodeId[]) => firstLost(other, one) - firstLost(one, other);
+  const thrown = compared.map((id) => new Set(failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index)));
+  const thrownOnAll = [...(thrown[0] ?? [])].filter((at) => thrown.every((indexes) => indexes.has(at)));
+  const keptAll = (group: NodeId[]) =>
+    Number(group.some((id) => thrown[compared.indexOf(id)]?.size === thrownOnAll.length));
   return [...new Set(compared.map((id) => digests.get(id)))]
     .map((digest) => compared.filter((id) => digests.get(id) === digest))
-    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || byLosses(one, other));
+    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || keptAll(other) - keptAll(one));
 }
 
 /** Applies the rule "largest group". */

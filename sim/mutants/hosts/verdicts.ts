@@ -18,7 +18,7 @@ type Row = readonly [name: string, rule: string, file: string, text: string, ins
 const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "node/repair/verdict": [
     ["prefers-the-highest-id", "Among equal groups, the one with the lowest id serves.",
-      JUDGE, "byLosses(one, other))", "byLosses(one, other) || -1)"],
+      JUDGE, " - keptAll(one))", " - keptAll(one) || -1)"],
     ["prefers-a-small-group", "The largest group serves.", JUDGE, " || other.length - one.length", ""],
     ["lets-a-minority-clear-itself", "Only a majority of all members overturns a verdict.",
       JUDGE, 'rule === "majority" ? compared : members', "compared"],

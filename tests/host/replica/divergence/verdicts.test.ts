@@ -191,19 +191,22 @@ describe("a command that throws on some members only", () => {
   it.each([
     ["ab", ["a"], "- a"],
     ["ab", ["b"], "b -"],
-    ["ab", ["ab", "a", "b", "a"], "- a,a"],
-    // Later refusals may follow from the command that was kept, as after a withdrawal.
+    ["ab", ["ab", "a", "ab", "a"], "- a,a"],
+    // Each side may have acknowledged what it has kept, so the ids decide.
     ["ab", ["b", "a", "a"], "b -"],
-    ["ab", ["a", "b", "b"], "- a"],
+    ["ab", ["a", "b"], "b -"],
     ["abc", ["a", "b"], "- - a,b"],
     ["abcd", ["ab"], "- - ab ab"],
     ["abcde", ["ab", "ab", "cd", "ae"], "- - ab,ab,ae ab,ab,ae -"],
-  ])("leaves %s, after %j, with the largest group that has kept the first", async (settings, inputs, answers) => {
-    const cluster = await new Cluster(orders, settings).run();
-    await send(cluster, ...inputs);
-    await cluster.sleep(1000);
-    expect(await cluster.answers()).toBe(answers);
-  });
+  ])(
+    "leaves %s, after %j, with the largest group, if possible one that has kept all",
+    async (settings, inputs, answers) => {
+      const cluster = await new Cluster(orders, settings).run();
+      await send(cluster, ...inputs);
+      await cluster.sleep(1000);
+      expect(await cluster.answers()).toBe(answers);
+    },
+  );
 
   it("is kept if the fault follows the lead, and the other states wait for the operator", async () => {
     const cluster = await new Cluster(orders, "abc").run();
