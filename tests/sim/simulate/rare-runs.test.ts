@@ -38,6 +38,8 @@ function rotRecord({ volume }: ReplicaHost): void {
 it.each(["before", "while"])("no second member is damaged if a record rots %s its member starts", async (when) => {
   const { host, until, world } = await stage(({ isRestart }) => isRestart && when === "while" && rotRecord(host));
   await until(() => host.up !== undefined);
+  expect(world.mayDamage({ id: 1 }), "before the cluster is founded").toBe(false);
+  await until(() => (host.up?.version ?? 0) > 0);
   expect(world.mayDamage({ id: 1 })).toBe(true);
   host.end("kill");
   if (when === "before") rotRecord(host);
