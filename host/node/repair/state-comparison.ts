@@ -30,6 +30,7 @@ import {
   isTieBreak,
   judge,
   NO_CORRUPTION,
+  type Round,
   sortedIds,
 } from "./verdict.js";
 
@@ -109,6 +110,7 @@ export class StateComparison {
   readonly #options: StateComparisonOptions;
   readonly #order: RoundOrder;
   #announcement: Announcement | undefined;
+  #agreement: Round["agreement"];
   /** The index of the last round that has compared this node in this run. */
   #comparedAt = 0;
   /** The parts of this node's last digest. */
@@ -290,6 +292,7 @@ export class StateComparison {
     const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, {
       ...round,
       failuresOf,
+      agreement: this.#agreement,
     });
     const result = parts.length > 0 ? { ...verdict, parts } : verdict;
     const compared = digests.size >= Math.min(2, holders.length) ? holders.filter((each) => digests.has(each)) : [];
@@ -417,6 +420,7 @@ export class StateComparison {
     const outliers = sortedIds(result.outliers, remains ? [id] : []);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const differs = outliers.length + disputed.length > 0;
+    if (!differs && compared.length > 0) this.#agreement = { index, compared };
     if (compared.includes(id)) {
       this.#comparedAt = index;
       this.differedAt = outliers.includes(id) && largestGroup === undefined ? index : undefined;

@@ -26,6 +26,8 @@ const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "replica/divergence/verdicts": [
     ["drops-an-acknowledged-command", "Among equal groups, the one that has kept a disputed command serves.",
       COMPARISON, "responses.get(member)?.failures", "responses.get(-member)?.failures"],
+    ["trusts-a-forgetful-member", "A member that has forgotten errors is not known to have kept every command.",
+      JUDGE, "after <= agreedAt && ", ""],
     ["blames-previous-for-an-old-difference", "A member that differed before a roll-out keeps its state.",
       "host/replica/divergence/previous-guard.ts", "? [] : differingPeers;", "? [] : differingPeers.slice(0, 0);"],
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],

@@ -208,6 +208,24 @@ describe("a command that throws on some members only", () => {
     },
   );
 
+  const burst = (input: string) => Array.from({ length: 1500 }, () => input);
+
+  it("leaves a tie to the ids if a member has forgotten errors since the states last agreed", async () => {
+    const cluster = await new Cluster(orders, "ab").run();
+    await send(cluster, "b", ...burst("a"));
+    await cluster.sleep(1000);
+    expect(await cluster.answers()).toBe("b -");
+  });
+
+  it("is kept if the states have agreed since the errors that members have forgotten", async () => {
+    const cluster = await new Cluster(orders, "ab").run();
+    await send(cluster, ...burst("ab"));
+    await cluster.compare();
+    await send(cluster, "a");
+    await cluster.sleep(1000);
+    expect(await cluster.answers()).toBe("- a");
+  });
+
   it("is kept if the fault follows the lead, and the other states wait for the operator", async () => {
     const cluster = await new Cluster(orders, "abc").run();
     for (const input of ["a", "b"]) {
@@ -242,13 +260,6 @@ describe("a command that throws on some members only", () => {
     await cluster.run();
     await cluster.resync(2);
     expect(await cluster.answers()).toBe("a a");
-  });
-
-  it("is kept after more errors than the members remember", async () => {
-    const cluster = await new Cluster(orders, "ab").run();
-    await send(cluster, ...Array<string>(1100).fill("ab"), "a");
-    await cluster.sleep(1000);
-    expect(await cluster.answers()).toBe("- a");
   });
 
   it("counts only among the commands that all members remember", async () => {
