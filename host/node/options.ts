@@ -11,7 +11,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { NodeFailedError } from "./errors.js";
-import type { Decision, Failures, Rule } from "./repair/verdict.js";
+import type { Decision, Rule } from "./repair/verdict.js";
 import type { Runtime } from "./runtime.js";
 
 /** The options of `RaftNode`: its identity, the initial members, and one implementation of each trait. */
@@ -120,8 +120,6 @@ export interface ComparisonPolicy {
    * @internal
    */
   parts?(): Readonly<Record<string, string>> | undefined;
-  /** @internal */
-  failures?(): Failures;
   /**
    * Decides `RaftNode.isCorrupt`, for a caller that knows more than the comparison. It then hands over the lead itself.
    * @internal

@@ -471,7 +471,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         withholdsState: () => this.#guards.withholdsState,
         decisions: decisionsIn(this.#parts.record),
         parts: () => store.comparedParts,
-        failures: () => this.#context.interpreter.failures,
         rule: () => this.#guards.verdicts.rule,
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,

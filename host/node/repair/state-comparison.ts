@@ -26,11 +26,9 @@ import {
   decisionOf,
   describeVerdict,
   differingParts,
-  type Failures,
   isTieBreak,
   judge,
   NO_CORRUPTION,
-  type Round,
   sortedIds,
 } from "./verdict.js";
 
@@ -68,7 +66,6 @@ interface Digest {
   readonly decision?: Decision | undefined;
   /** Whether the member can tell the hashes of its state's parts. */
   readonly hasParts?: boolean;
-  readonly failures?: Failures | undefined;
 }
 
 type Parts = Readonly<Record<string, string>>;
@@ -110,7 +107,6 @@ export class StateComparison {
   readonly #options: StateComparisonOptions;
   readonly #order: RoundOrder;
   #announcement: Announcement | undefined;
-  #agreement: Round["agreement"];
   /** The index of the last round that has compared this node in this run. */
   #comparedAt = 0;
   /** The parts of this node's last digest. */
@@ -287,13 +283,8 @@ export class StateComparison {
     const learners = members.filter((member) => !hasRole(member, MemberRole.VOTER)).map((member) => member.id);
     const rule = policy?.rule?.() ?? "majority";
     const round = { index: request.index, digests, members: holders, learners, rule, trusted: policy?.trusted?.() };
-    const failuresOf = (member: NodeId) => responses.get(member)?.failures;
     // The only state is the right one.
-    const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, {
-      ...round,
-      failuresOf,
-      agreement: this.#agreement,
-    });
+    const verdict = judge(holders.length > 1 ? this.#earlierVerdict(responses) : NO_CORRUPTION, round);
     const result = parts.length > 0 ? { ...verdict, parts } : verdict;
     const compared = digests.size >= Math.min(2, holders.length) ? holders.filter((each) => digests.has(each)) : [];
     const announcement = { get: "nothing", result, compared, counts } as const;
@@ -377,15 +368,7 @@ export class StateComparison {
     const { decision, isCorrupt: isOutlier } = this;
     const hashes = policy?.parts?.();
     this.#parts = { index, hashes };
-    const failures = policy?.failures?.();
-    return {
-      text,
-      counts: this.#order.countDigest(),
-      isOutlier,
-      decision,
-      failures,
-      ...(hashes && { hasParts: true }),
-    };
+    return { text, counts: this.#order.countDigest(), isOutlier, decision, ...(hashes && { hasParts: true }) };
   }
 
   /** Brings the note on the disk up to date. If the disk fails, the next step tries again. */
@@ -420,7 +403,6 @@ export class StateComparison {
     const outliers = sortedIds(result.outliers, remains ? [id] : []);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const differs = outliers.length + disputed.length > 0;
-    if (!differs && compared.length > 0) this.#agreement = { index, compared };
     if (compared.includes(id)) {
       this.#comparedAt = index;
       this.differedAt = outliers.includes(id) && largestGroup === undefined ? index : undefined;

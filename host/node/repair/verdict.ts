@@ -22,8 +22,7 @@ import type { NodeId } from "../../traits/transport.js";
  *   report          none, unless all agree
  *   majority        a majority of those that took part
  *   largest group   a majority of all members, or else the earlier winners. If those differ, or there are none, it is
- *                   the largest group with a voter. Among equals, it is one that is known to have kept every command
- *                   that any member has kept, and so may have acknowledged, and then the one with the lowest id
+ *                   the largest group with a voter, and among equals the one with the lowest id
  */
 export type Rule = "report" | "majority" | "largest group";
 
@@ -69,15 +68,6 @@ export interface Round {
   readonly rule: Rule;
   /** See `ComparisonPolicy.trusted`. */
   readonly trusted?: readonly NodeId[] | undefined;
-  failuresOf?(member: NodeId): Failures | undefined;
-  /** The last round in which all that took part agreed. */
-  readonly agreement?: { readonly index: number; readonly compared: readonly NodeId[] } | undefined;
-}
-
-/** The indexes of the commands that have thrown on a member. It remembers only those after the index `after`. */
-export interface Failures {
-  readonly after: number;
-  readonly indexes: readonly number[];
 }
 
 export function sortedIds(...lists: (readonly NodeId[])[]): NodeId[] {
@@ -111,19 +101,11 @@ export function judge(before: Corruption, round: Round): Corruption {
 }
 
 /** Groups members by their digests, in the order in which the groups win a tie-break. */
-function groupsOf(compared: readonly NodeId[], round: Round): NodeId[][] {
-  const { agreement, digests, failuresOf, index, learners = [] } = round;
+function groupsOf(compared: readonly NodeId[], { digests, learners = [] }: Round): NodeId[][] {
   const canLead = (group: NodeId[]) => Number(group.some((id) => !learners.includes(id)));
-  const after = Math.max(...compared.map((id) => failuresOf?.(id)?.after ?? index));
-  const agreedAt = agreement && compared.every((id) => agreement.compared.includes(id)) ? agreement.index : 0;
-  const thrown = compared.map((id) => new Set(failuresOf?.(id)?.indexes.filter((at) => at > after && at <= index)));
-  const thrownOnAll = [...(thrown[0] ?? [])].filter((at) => thrown.every((indexes) => indexes.has(at)));
-  // If a member has forgotten part of what happened since the states agreed, it may have lost a command there.
-  const keptAll = (group: NodeId[]) =>
-    Number(after <= agreedAt && group.some((id) => thrown[compared.indexOf(id)]?.size === thrownOnAll.length));
   return [...new Set(compared.map((id) => digests.get(id)))]
     .map((digest) => compared.filter((id) => digests.get(id) === digest))
-    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length || keptAll(other) - keptAll(one));
+    .sort((one, other) => canLead(other) - canLead(one) || other.length - one.length);
 }
 
 /** Applies the rule "largest group". */

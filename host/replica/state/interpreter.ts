@@ -24,7 +24,6 @@ import {
 } from "../../machine/machine.js";
 import type { Origin } from "../../machine/pin.js";
 import type { Facts } from "../../member/directory/replica-record.js";
-import type { Failures } from "../../node/repair/verdict.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { foundingError, NO_CODE } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion, SNAPSHOT_WITH_RULES } from "./cluster-version.js";
@@ -46,9 +45,6 @@ import {
   Versions,
   type VersionsOptions,
 } from "./versions.js";
-
-/** The most commands whose failure a member remembers. A difference is compared within seconds. */
-const MAX_FAILURES = 1024;
 
 /** This replica as the client of its own session, which the interpreter reports to. */
 export interface SessionClient {
@@ -226,8 +222,6 @@ export class Interpreter {
   /** While an activation runs, the release before it. */
   #formerRelease: MachineVersion | undefined;
   #sessions = new ReplicaSessions();
-  /** The indexes of the latest commands that have thrown. The first item is the last one that was forgotten. */
-  readonly #failures = [0];
   /** The outcomes and callbacks that wait until the store has the changes. */
   readonly #notifications: (Completion | (() => void))[] = [];
 
@@ -251,11 +245,6 @@ export class Interpreter {
   /** The version of `release`, without a copy of its list of commands. */
   get activeVersion(): number {
     return (this.#formerRelease ?? this.versions).version;
-  }
-
-  get failures(): Failures {
-    const [forgotten = 0, ...indexes] = this.#failures;
-    return { after: Math.max(forgotten, this.resumedAt), indexes };
   }
 
   /** The latest time of day in the log. */
@@ -780,7 +769,6 @@ export class Interpreter {
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
     this.calls?.watches.applied(entry, response);
-    if (own !== undefined && checksum !== SKIPPED && this.#failures.push(index) > MAX_FAILURES) this.#failures.shift();
     // An earlier run has reported the errors that a replay meets.
     if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
       this.calls?.handlers.threw("command", entry.name, own.error);

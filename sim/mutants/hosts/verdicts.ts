@@ -18,16 +18,12 @@ type Row = readonly [name: string, rule: string, file: string, text: string, ins
 const BY_TEST: Readonly<Record<string, readonly Row[]>> = {
   "node/repair/verdict": [
     ["prefers-the-highest-id", "Among equal groups, the one with the lowest id serves.",
-      JUDGE, " - keptAll(one))", " - keptAll(one) || -1)"],
+      JUDGE, "other.length - one.length)", "other.length - one.length || -1)"],
     ["prefers-a-small-group", "The largest group serves.", JUDGE, " || other.length - one.length", ""],
     ["lets-a-minority-clear-itself", "Only a majority of all members overturns a verdict.",
       JUDGE, 'rule === "majority" ? compared : members', "compared"],
   ],
   "replica/divergence/verdicts": [
-    ["drops-an-acknowledged-command", "Among equal groups, the one that has kept a disputed command serves.",
-      COMPARISON, "responses.get(member)?.failures", "responses.get(-member)?.failures"],
-    ["trusts-a-forgetful-member", "A member that has forgotten errors is not known to have kept every command.",
-      JUDGE, "after <= agreedAt && ", ""],
     ["blames-previous-for-an-old-difference", "A member that differed before a roll-out keeps its state.",
       "host/replica/divergence/previous-guard.ts", "? [] : differingPeers;", "? [] : differingPeers.slice(0, 0);"],
     ["needs-a-majority", "Without a majority, only one group serves.", VERDICTS, 'return "largest group"', 'return "majority"'],

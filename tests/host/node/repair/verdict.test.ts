@@ -59,35 +59,6 @@ test.each([
   expect(verdict.winners?.some((id) => outliers.includes(id))).toBe(false);
 });
 
-test("whatever members have forgotten, a tie goes to the lowest id, or to a state that has all its commands", () => {
-  const random = new Random(2);
-  const [members, commands] = [
-    [1, 2, 3],
-    [1, 2, 3, 4],
-  ];
-  let preferred = 0;
-  for (let series = 0; series < 3000; series++) {
-    const agreement = { index: random.below(4), compared: members.filter(() => !random.oneIn(4)) };
-    const thrown = members.map((id) => {
-      const agreedAt = agreement.compared.includes(id) ? agreement.index : 0;
-      return commands.filter((at) => at > agreedAt && random.oneIn(2));
-    });
-    const kept = (id: number) => commands.filter((at) => !thrown[id - 1]?.includes(at));
-    const digests = new Map(members.map((id) => [id, kept(id).join()]));
-    if (new Set(digests.values()).size < members.length) continue;
-    const failures = thrown.map((indexes) => {
-      const after = random.below(3);
-      return { after, indexes: indexes.filter((at) => at > after) };
-    });
-    const failuresOf = (id: number) => failures[id - 1];
-    const tie = { index: 4, digests, members, rule: "largest group", failuresOf, agreement } as const;
-    const [winner = 0] = judge(NO_CORRUPTION, tie).winners ?? [];
-    expect(kept(winner)).toEqual(expect.arrayContaining(kept(1)));
-    if (winner !== 1) preferred++;
-  }
-  expect(preferred).toBeGreaterThan(50);
-});
-
 test("in any series of rounds, the compared members that serve have one state, and only a majority displaces winners", () => {
   const random = new Random(1);
   for (let series = 0; series < 500; series++) {

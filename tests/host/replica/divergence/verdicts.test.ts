@@ -189,52 +189,25 @@ describe("a command that throws on some members only", () => {
     cluster.settle(Promise.allSettled(inputs.map((input) => cluster.member(2).commands["order"]?.(input))));
 
   it.each([
-    ["ab", ["a"], "- a"],
+    ["ab", ["a"], " -"],
     ["ab", ["b"], "b -"],
-    ["ab", ["ab", "a", "ab", "a"], "- a,a"],
-    // Each side may have acknowledged what it has kept, so the ids decide.
-    ["ab", ["b", "a", "a"], "b -"],
-    ["ab", ["a", "b"], "b -"],
-    ["abc", ["a", "b"], "- - a,b"],
-    ["abcd", ["ab"], "- - ab ab"],
-    ["abcde", ["ab", "ab", "cd", "ae"], "- - ab,ab,ae ab,ab,ae -"],
-  ])(
-    "leaves %s, after %j, with the largest group, if possible one that has kept all",
-    async (settings, inputs, answers) => {
-      const cluster = await new Cluster(orders, settings).run();
-      await send(cluster, ...inputs);
-      await cluster.sleep(1000);
-      expect(await cluster.answers()).toBe(answers);
-    },
-  );
-
-  const burst = (input: string) => Array.from({ length: 1500 }, () => input);
-
-  it("leaves a tie to the ids if a member has forgotten errors since the states last agreed", async () => {
-    const cluster = await new Cluster(orders, "ab").run();
-    await send(cluster, "b", ...burst("a"));
+    ["abcde", ["ab", "cd", "ae"], "- - ab,ae ab,ae -"],
+  ])("leaves %s, after %j, with the largest group or else the lowest id", async (settings, inputs, answers) => {
+    const cluster = await new Cluster(orders, settings).run();
+    await send(cluster, ...inputs);
     await cluster.sleep(1000);
-    expect(await cluster.answers()).toBe("b -");
+    expect(await cluster.answers()).toBe(answers);
   });
 
-  it("is kept if the states have agreed since the errors that members have forgotten", async () => {
-    const cluster = await new Cluster(orders, "ab").run();
-    await send(cluster, ...burst("ab"));
-    await cluster.compare();
-    await send(cluster, "a");
-    await cluster.sleep(1000);
-    expect(await cluster.answers()).toBe("- a");
-  });
-
-  it("is kept if the fault follows the lead, and the other states wait for the operator", async () => {
+  it("is kept for the operator by a member that has lost the tie", async () => {
     const cluster = await new Cluster(orders, "abc").run();
     for (const input of ["a", "b"]) {
       await send(cluster, input);
       await cluster.sleep(2000);
     }
-    expect(await cluster.answers()).toBe("- - a,b");
-    await cluster.resync(1);
-    expect(await cluster.answers()).toBe("b b b");
+    expect(await cluster.answers()).toBe("- a -");
+    await cluster.resync(3);
+    expect(await cluster.answers()).toBe("a,b a,b a,b");
   });
 
   it("is kept by a member that differed before a roll-out, because its previous is not to blame", async () => {
@@ -260,15 +233,6 @@ describe("a command that throws on some members only", () => {
     await cluster.run();
     await cluster.resync(2);
     expect(await cluster.answers()).toBe("a a");
-  });
-
-  it("counts only among the commands that all members remember", async () => {
-    const cluster = await new Cluster(orders, "ab").run();
-    await send(cluster, "ab", "ab");
-    await cluster.run([1]);
-    await send(cluster, "a");
-    await cluster.sleep(1000);
-    expect(await cluster.answers()).toBe("- a");
   });
 });
 
