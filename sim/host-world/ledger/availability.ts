@@ -10,6 +10,8 @@ export function findException(world: LedgerContext, majority: readonly LedgerHos
   const { defects, members, operator } = world;
   if (operator.isRunning("a disaster")) return "the cluster is being recovered";
   if (majority.every(({ up }) => up?.node.status.lastIndex === 0)) return "a first start needs all members";
+  const lacksImport = ({ id, up }: LedgerHost) => id !== 1 && up?.version === 0;
+  if (world.settings.replicas.isImported && majority.every(lacksImport)) return "only the importer has the first state";
   const { skippedOn } = operator.fatalCommands;
   if (skippedOn.size > 0 && !majority.some((host) => skippedOn.has(host)))
     return "a command ends the process, and is skipped only on members that are away";

@@ -150,6 +150,7 @@ describe("a world of replicas", () => {
     ["the only member that has finished a skipped command is removed, after others have copied it", 984401074],
     ["a new member gets the first bundle before it has recorded its join", 256],
     ["a roll-out begins during a tie-break", 337],
+    ["the member that has imported a database is cut off before another has copied it", 1794800665],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });
