@@ -15,6 +15,7 @@ import { chromium } from "playwright-core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { chromiumPath } from "../../host/tools/pictures/chromium.mjs";
 import { RUNTIMES } from "../../host/tools/testing/runtimes.mjs";
+import { TIER_VARIABLE } from "../../host/tools/testing/tiers.mjs";
 import { issue } from "../../host/transport/tls/certificate.js";
 import { TestAuthority } from "../host/transport/certificates.js";
 import { exhaustiveTest } from "../support/extent.js";
@@ -70,6 +71,9 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
   });
 
   exhaustiveTest("passes the library's tests", { timeout: SUITES_TIMEOUT + 20_000 }, async () => {
+    // The last tier's further seeds test logic, not the runtime, and would use up the time limit.
+    vi.stubEnv(TIER_VARIABLE, "long");
+    onTestFinished(() => void vi.unstubAllEnvs());
     const args = [
       ...flags,
       "node_modules/vitest/vitest.mjs",
