@@ -32,8 +32,8 @@ const COMMANDS = {
 } as const;
 
 const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/host/session/session.test.ts"];
-/** For all suites together, in ms. It only ends a run that hangs: Bun needs over 15 minutes on a loaded machine. */
-const SUITES_TIMEOUT = 2_400_000;
+/** For all suites together, in ms. It only ends a run that hangs: Bun needs over 40 minutes on a loaded machine. */
+const SUITES_TIMEOUT = 5_400_000;
 
 /** By runtime, a pattern for the titles of the tests that cannot run there. */
 const LEFT_OUT: Readonly<Record<string, string>> = {
