@@ -69,8 +69,6 @@ export class Resync implements PeerSubscriber {
   /** Whether an order has given this member the chosen state, or left it that state, since its last comparison. */
   #isChosen: boolean;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
-  /** The peers that have responded since the latest decision began. A status may come over a one-way link. */
-  readonly #responders = new Set<NodeId>();
 
   constructor(
     private readonly context: ProgramContext,
@@ -141,10 +139,6 @@ export class Resync implements PeerSubscriber {
     if (!peersToAsk(this.context).ids.includes(peer)) return;
     if (mergeOrders(this.order, resync) === resync && resync !== NO_RESYNC) this.#reportConflicts(resync);
     this.#merge(resync);
-  }
-
-  polled(peer: NodeId): void {
-    this.#responders.add(peer);
   }
 
   /** Reports conflicts with a higher order, which may have been given without knowledge of this member or its order. */
@@ -234,13 +228,11 @@ export class Resync implements PeerSubscriber {
 
   async #decide({ from, refusesMinority }: ResyncRequest): Promise<void> {
     const { node, record } = this.context;
-    this.#responders.clear();
     await this.monitor.compareAll();
     this.#expectSource(from);
     const digests = await this.#compareWith(from);
     if (refusesMinority === true) this.#expectMajority(from, digests);
-    const isInTouch = (peer: NodeId) => this.#responders.has(peer) && this.monitor.statusOf(peer) !== undefined;
-    const hasMajority = isMajority(this.context, isInTouch);
+    const hasMajority = isMajority(this.context, (peer) => this.monitor.statusOf(peer) !== undefined);
     this.#give(from, this.#membersEqualTo(from, digests), hasMajority ? node.term + 1 : 0);
     await record.durable().catch(() => undefined);
     await this.monitor.round();

@@ -6,7 +6,6 @@ import { defineMachine, type Machine } from "../../../../host/index.js";
 import { describePlatforms } from "../../../../host/replica/cluster/platforms.js";
 import { mergeOrders } from "../../../../host/replica/divergence/resync.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
-import { isPacket } from "../../../../host/transport/requests/format.js";
 import { never, shop } from "../faulty-code/shop.js";
 import { durableJournal, ledgers } from "../machines.js";
 import { Deployment } from "../upgrades/deployment.js";
@@ -217,21 +216,6 @@ describe("resync", () => {
     await cluster.expectMended("26");
     await cluster.run(1);
     await cluster.expectMended("26");
-  });
-
-  it("outranks the earlier orders of a member that hears its peers, but that nobody hears", async () => {
-    const cluster = await split([22, 24, 26]);
-    cluster.drops = (from, to, bytes) => from === 1 || (to === 1 && !isPacket(bytes));
-    await cluster.until(() => cluster.member(1).leader === 0 && cluster.member(2).leader > 1);
-    // Only now and then does a peer's poll arrive while an order is being decided.
-    for (let orders = 0; orders < 5; orders++) {
-      await cluster.resync(1);
-      await cluster.sleep(100);
-    }
-    await cluster.resync(2);
-    cluster.drops = () => false;
-    await cluster.sleep(2000);
-    await cluster.expectMended("24");
   });
 
   it("refuses a source that is unknown or down, and changes nothing if all agree", async () => {
