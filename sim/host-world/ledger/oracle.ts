@@ -25,6 +25,7 @@ const ALARMS = ["corrupt", "programs-differ", "skip-differs"];
 export type Limit =
   | "a member loses its data, and reaches no peer at its next start"
   | "durable members without a digest come to have different data"
+  | "a resync begins on a member that hears its peers, but cannot reach them"
   | "during a resync, the source or a new member loads the leader's snapshot"
   | "one member has run a command, and forgets it after the others have skipped it"
   | "you resync from a member that ran calls which the others had skipped"

@@ -151,6 +151,7 @@ describe("a world of replicas", () => {
     ["a new member gets the first bundle before it has recorded its join", 256],
     ["a roll-out begins during a tie-break", 337],
     ["the member that has imported a database is cut off before another has copied it", 1794800665],
+    ["a delayed poll gives the resync of a member that is cut off a majority's rank", 160],
   ])("reports no broken rule if %s", async (_, seed) => {
     expect((await runHostWorld(SWARMS.replicas(seed))).detail).toBeNull();
   });

@@ -78,19 +78,23 @@ async function overrule(task: Task, wasStable: () => boolean): Promise<void> {
     others.map(({ id }) => id),
   );
   await task.until("a member to miss its leader", () => lone.up?.leader === 0, PATIENCE_MS);
+  const orderedAt = world.milliseconds;
   // With two orders, the lone member has the higher number, so only the rank can decide for the others.
   await order(task, lone, lone);
+  const isOrdered = await order(task, lone, lone);
+  // Another fault may have delayed a peer's poll, or opened its link. The member then believes in a majority.
+  const hearsPeers = rankOf(lone) > rank && others.some(({ id }) => world.network.lastArrival(id, lone.id) > orderedAt);
   const isOverruled =
-    (await order(task, lone, lone)) &&
+    isOrdered &&
     (await task.until("a later order", () => source.up?.leader && order(task, source, source), PATIENCE_MS)) &&
     (await task.until("the end of a resync", () => completedSource(others) === source.id, PATIENCE_MS));
   world.network.heal();
   // Another fault may have left the later order without a majority too. Then either order may stand.
   if (!isOverruled || rankOf(source) <= rank) return;
   await task.until("the end of a resync", () => !wasStable() || completedSource(world.members), 3 * PATIENCE_MS);
-  if (wasStable() && completedSource(world.members) === lone.id)
-    world.violate("resync", `the order for member ${lone.id} has overruled the later one for member ${source.id}`);
-  world.probe("resyncs overruled");
+  if (!wasStable() || completedSource(world.members) !== lone.id) world.probe("resyncs overruled");
+  else if (hearsPeers) world.oracle.meet("a resync begins on a member that hears its peers, but cannot reach them");
+  else world.violate("resync", `the order for member ${lone.id} has overruled the later one for member ${source.id}`);
 }
 
 /** Kills the source of a resync at once. While it stays down, the others must follow an order with another source. */
