@@ -43,7 +43,7 @@ export class Job {
     this.#known = new Set(known);
   }
 
-  /** Returns the pids of the job's running processes, and remembers those processes. */
+  /** Returns the pids of the job's running processes, each before its children, and remembers those processes. */
   scan(): Set<number> {
     return this.#find((entry) => entry.environment().includes(this.mark), new Set());
   }
@@ -65,9 +65,16 @@ export class Job {
       return skipped.has(pid);
     });
     const found = all.filter((each) => this.#known.has(each.identity) || isMarked(each));
-    const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
-    // The loop also visits the pids that it adds.
-    for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
+    const children = new Map(all.map(({ parent }) => [parent, [] as number[]]));
+    for (const { parent, pid } of all) children.get(parent)?.push(pid);
+    const withDescendants = (entries: readonly ProcessEntry[]) => {
+      const pids = new Set([this.root() ?? [], entries.map(({ pid }) => pid)].flat());
+      // The loop also visits the pids that it adds.
+      for (const ancestor of pids) for (const pid of children.get(ancestor) ?? []) pids.add(pid);
+      return pids;
+    };
+    const unordered = withDescendants(found);
+    const pids = withDescendants(found.filter(({ parent }) => !unordered.has(parent)));
     // A failed listing must not make the job forget its processes.
     if (all.length > 0) this.#known = new Set(all.filter(({ pid }) => pids.has(pid)).map(({ identity }) => identity));
     for (const { pid } of all) if (!pids.has(pid)) others.add(pid);
@@ -81,16 +88,23 @@ export class Job {
     this.#signal("SIGTERM", this.#terminated);
   }
 
-  /** Kills the job's processes, and those that they have started since they were found. */
+  /**
+   * Kills the job's processes, and those that they have started since they were found. All are stopped first, because a
+   * new process without the mark can only be found while its parent lives.
+   */
   kill(): void {
-    const killed = new Set<number>();
-    for (let round = 0; round < MAX_KILL_ROUNDS && this.#signal("SIGKILL", killed); round++);
+    for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
+      const done = new Set<number>();
+      for (let round = 0; round < MAX_KILL_ROUNDS && this.#signal(signal, done); round++);
+    }
   }
 
   /** Signals the processes that are not in `done`, and adds them. Returns whether there were any. */
   #signal(signal: NodeJS.Signals, done: Set<number>): boolean {
     const pids = [...this.scan()].filter((pid) => !done.has(pid));
-    for (const pid of pids) {
+    // Parents come first, or a script would start its next step when the present one ends. Stopped processes are killed
+    // in the other order, because the system continues a process group that has lost its parent.
+    for (const pid of signal === "SIGKILL" ? pids.toReversed() : pids) {
       done.add(pid);
       try {
         process.kill(pid, signal);
