@@ -88,23 +88,22 @@ export class Job {
     this.#signal("SIGTERM", this.#terminated);
   }
 
-  /**
-   * Kills the job's processes, and those that they have started since they were found. All are stopped first, because a
-   * new process without the mark can only be found while its parent lives.
-   */
+  /** Kills the job's processes, and those that they have started since they were found. */
   kill(): void {
-    for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
-      const done = new Set<number>();
-      for (let round = 0; round < MAX_KILL_ROUNDS && this.#signal(signal, done); round++);
-    }
+    const killed = new Set<number>();
+    for (let round = 0; round < MAX_KILL_ROUNDS && this.#signal("SIGKILL", killed); round++);
   }
 
-  /** Signals the processes that are not in `done`, and adds them. Returns whether there were any. */
+  /**
+   * Signals the processes that are not in `done`, and adds them. Returns whether there were any.
+   *
+   * Parents come first. Otherwise, a script would start its next step when the present one ends, and without the mark
+   * that orphan would never be found. Stopping the job beforehand is not safe: if a kill orphans a process group with a
+   * stopped member, the whole group gets SIGHUP and SIGCONT, and the job shares its group with our caller.
+   */
   #signal(signal: NodeJS.Signals, done: Set<number>): boolean {
     const pids = [...this.scan()].filter((pid) => !done.has(pid));
-    // Parents come first, or a script would start its next step when the present one ends. Stopped processes are killed
-    // in the other order, because the system continues a process group that has lost its parent.
-    for (const pid of signal === "SIGKILL" ? pids.toReversed() : pids) {
+    for (const pid of pids) {
       done.add(pid);
       try {
         process.kill(pid, signal);

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../../../host/cli/process/child.js";
 import { endJob, Job } from "../../../../host/cli/process/job.js";
 import { listProcesses, type ProcessEntry } from "../../../../host/cli/process/process-table.js";
@@ -16,11 +16,7 @@ const FIRST_PID = 2 ** 30;
 /** Processes that end only by SIGKILL, on a virtual clock. */
 class Computer {
   readonly running = new Map<number, ProcessEntry>();
-  readonly stopped = new Set<number>();
-  /** All but SIGSTOP. */
   readonly signals: [pid: number, signal: unknown][] = [];
-  /** What the processes do before each signal. */
-  meanwhile = () => {};
   /** The number of entries that listings have read. */
   reads = 0;
   now = 0;
@@ -30,9 +26,7 @@ class Computer {
     onTestFinished(() => void vi.restoreAllMocks());
     vi.spyOn(performance, "now").mockImplementation(() => this.now);
     vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
-      this.meanwhile();
-      if (signal === "SIGSTOP") this.stopped.add(pid);
-      else this.signals.push([pid, signal]);
+      this.signals.push([pid, signal]);
       if (signal === "SIGKILL") this.end(pid);
       return true;
     });
@@ -48,13 +42,8 @@ class Computer {
 
   end(pid: number): void {
     this.running.delete(pid);
-    this.stopped.delete(pid);
-    for (const each of this.running.values()) {
-      if (each.parent !== pid) continue;
-      this.running.set(each.pid, { ...each, parent: 1 });
-      // It may lead a process group, which gets SIGCONT when it is orphaned.
-      this.stopped.delete(each.pid);
-    }
+    for (const each of this.running.values())
+      if (each.parent === pid) this.running.set(each.pid, { ...each, parent: 1 });
   }
 
   readonly list: typeof listProcesses = (_, skips) => {
@@ -94,36 +83,23 @@ test.each([1, 2, 3, 4, 5])("a guard kills all of a job that was followed, and no
   expect(computer.signals.toSorted()).toEqual([...own].map((pid) => [pid, "SIGKILL"]).sort());
 });
 
-/** A guard's view of a tree of steps without the mark. Their pids are in any order, as after a wrap-around. */
-function unmarkedJob(computer: Computer, random: Random): Job {
-  const others = Array.from({ length: 20 }, () => computer.start(1));
-  const steps: number[] = [];
-  while (others.length > 0) {
-    for (const pid of others.splice(random.below(others.length), 1)) computer.end(pid);
-    steps.push(computer.start(random.pick([1, ...steps])));
-  }
-  const known = [...computer.running.values()].map(({ identity }) => identity);
-  return new Job(() => undefined, MARK, known, computer.list);
-}
-
-test.each([1, 2, 3, 4, 5])("no step escapes that starts while its job is being killed (seed %i)", (seed) => {
-  const [computer, random] = [new Computer(), new Random(seed)];
-  const job = unmarkedJob(computer, random);
-  computer.meanwhile = () => {
-    const awake = [...computer.running.keys()].filter((pid) => !computer.stopped.has(pid));
-    if (awake.length > 0 && random.oneIn(2)) computer.start(random.pick(awake));
-  };
-  job.kill();
-  expect([...computer.running.keys()]).toEqual([]);
-});
-
-test.each([1, 2, 3])("a script gets SIGTERM before its steps, so that it starts no next one (seed %i)", (seed) => {
-  const computer = new Computer();
-  unmarkedJob(computer, new Random(seed)).terminate();
-  const order = computer.signals.map(([pid]) => pid);
-  expect(order).toHaveLength(computer.running.size);
-  const early = [...computer.running.values()].filter(({ parent, pid }) => order.indexOf(pid) < order.indexOf(parent));
-  expect(early).toEqual([]);
+describe.each(["terminate", "kill"] as const)("%s", (end) => {
+  test.each([1, 2, 3])("reaches a script before its steps, so that it starts no next one (seed %i)", (seed) => {
+    const [computer, random] = [new Computer(), new Random(seed)];
+    const others = Array.from({ length: 20 }, () => computer.start(1));
+    const steps: number[] = [];
+    // The steps get the pids in any order, as after a wrap-around.
+    while (others.length > 0) {
+      for (const pid of others.splice(random.below(others.length), 1)) computer.end(pid);
+      steps.push(computer.start(random.pick([1, ...steps])));
+    }
+    const entries = [...computer.running.values()];
+    const known = entries.map(({ identity }) => identity);
+    new Job(() => undefined, MARK, known, computer.list)[end]();
+    const order = computer.signals.map(([pid]) => pid);
+    expect(order.toSorted()).toEqual(steps.toSorted());
+    expect(entries.filter(({ parent, pid }) => order.indexOf(pid) < order.indexOf(parent))).toEqual([]);
+  });
 });
 
 test("an idle job is followed without reading other processes, and less often among many", () => {
@@ -209,8 +185,7 @@ test("a step that was started just before SIGKILL is killed too", () => {
   const self = { ...entry(process.pid), environment: () => "" };
   const running = new Set([2 ** 30]);
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
-    if (signal !== "SIGKILL") return true;
+  vi.spyOn(process, "kill").mockImplementation((pid) => {
     running.delete(pid);
     if (pid === 2 ** 30) running.add(2 ** 30 + 1);
     return true;
