@@ -43,7 +43,7 @@ export class Job {
     this.#known = new Set(known);
   }
 
-  /** Returns the pids of the job's running processes, each before its children, and remembers those processes. */
+  /** Returns the pids of the job's running processes, oldest first, and remembers those processes. */
   scan(): Set<number> {
     return this.#find((entry) => entry.environment().includes(this.mark), new Set());
   }
@@ -65,22 +65,16 @@ export class Job {
       return skipped.has(pid);
     });
     const found = all.filter((each) => this.#known.has(each.identity) || isMarked(each));
-    const children = new Map(all.map(({ parent }) => [parent, [] as number[]]));
-    for (const { parent, pid } of all) children.get(parent)?.push(pid);
-    const withDescendants = (entries: readonly ProcessEntry[]) => {
-      const pids = new Set([this.root() ?? [], entries.map(({ pid }) => pid)].flat());
-      // The loop also visits the pids that it adds.
-      for (const ancestor of pids) for (const pid of children.get(ancestor) ?? []) pids.add(pid);
-      return pids;
-    };
-    const unordered = withDescendants(found);
-    const pids = withDescendants(found.filter(({ parent }) => !unordered.has(parent)));
+    const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
+    // The loop also visits the pids that it adds.
+    for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
+    const own = all.filter(({ pid }) => pids.has(pid)).sort((a, b) => a.start - b.start || a.pid - b.pid);
     // A failed listing must not make the job forget its processes.
-    if (all.length > 0) this.#known = new Set(all.filter(({ pid }) => pids.has(pid)).map(({ identity }) => identity));
+    if (all.length > 0) this.#known = new Set(own.map(({ identity }) => identity));
     for (const { pid } of all) if (!pids.has(pid)) others.add(pid);
     this.#others = others;
     this.#listedAt = performance.now();
-    return pids;
+    return new Set([...own.map(({ pid }) => pid), ...pids]);
   }
 
   /** Signals the job's processes. None gets SIGTERM twice, which many programs take as an order to skip their cleanup. */
@@ -97,9 +91,9 @@ export class Job {
   /**
    * Signals the processes that are not in `done`, and adds them. Returns whether there were any.
    *
-   * Parents come first. Otherwise, a script would start its next step when the present one ends, and without the mark
-   * that orphan would never be found. Stopping the job beforehand is not safe: if a kill orphans a process group with a
-   * stopped member, the whole group gets SIGHUP and SIGCONT, and the job shares its group with our caller.
+   * The oldest come first. Otherwise, a script would start its next step when the present one ends, and without the
+   * mark that orphan would never be found. Stopping the job beforehand is not safe: if a kill orphans a process group
+   * with a stopped member, the whole group gets SIGHUP and SIGCONT, and the job shares its group with our caller.
    */
   #signal(signal: NodeJS.Signals, done: Set<number>): boolean {
     const pids = [...this.scan()].filter((pid) => !done.has(pid));

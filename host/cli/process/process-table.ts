@@ -6,6 +6,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
+  /** Higher for a process that has started later. Pids do not tell that, because they wrap around. */
+  readonly start: number;
   /** The pid with the start time, because pids are reused. */
   readonly identity: string;
   /** Returns a text that contains its variables, unless it belongs to another user. */
@@ -27,7 +29,9 @@ export function listProcesses(platform = process.platform, skips = (_pid: number
   const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });
   const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.{24})(.*)/gm);
   return [...rows].map(([, pid, parent, start, rest = ""]) => {
-    return { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => rest };
+    const identity = `${pid} ${start}`;
+    const time = Date.parse(`${start} UTC`);
+    return { pid: Number(pid), parent: Number(parent), start: time, identity, environment: () => rest };
   });
 }
 
@@ -48,7 +52,6 @@ function fromProc(pid: string): ProcessEntry[] {
     .replace(/^.*\) /s, "")
     .split(" ");
   if (start === undefined || state === "Z") return [];
-  return [
-    { pid: Number(pid), parent: Number(parent), identity: `${pid} ${start}`, environment: () => read("environ") },
-  ];
+  const environment = () => read("environ");
+  return [{ pid: Number(pid), parent: Number(parent), start: Number(start), identity: `${pid} ${start}`, environment }];
 }

@@ -194,8 +194,9 @@ describe.skipIf(isWindows)("the job of a lock", () => {
   test.runIf(hasPs).each([false, true])("is also found with ps, as on macOS (detached: %s)", (detached) => {
     const child = spawn(process.execPath, ["-e", "setTimeout(() => {}, 60000)"], { detached, env: { MARK: "job/1" } });
     onTestFinished(() => void child.kill());
-    const found = listProcesses("darwin").find(({ pid }) => pid === child.pid);
+    const [self, found] = [process, child].map((each) => listProcesses("darwin").find(({ pid }) => pid === each.pid));
     expect(found).toMatchObject({ parent: process.pid });
+    expect(found?.start).toBeGreaterThanOrEqual(Number(self?.start));
     expect(found?.environment()).toContain("MARK=job/1");
   });
 });

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../../../host/cli/process/child.js";
 import { endJob, Job } from "../../../../host/cli/process/job.js";
 import { listProcesses, type ProcessEntry } from "../../../../host/cli/process/process-table.js";
@@ -36,7 +36,8 @@ class Computer {
   start(parent: number, environment = ""): number {
     let pid = FIRST_PID;
     while (this.running.has(pid)) pid++;
-    this.running.set(pid, { pid, parent, identity: `${pid} ${this.#starts++}`, environment: () => environment });
+    const start = this.#starts++;
+    this.running.set(pid, { pid, parent, start, identity: `${pid} ${start}`, environment: () => environment });
     return pid;
   }
 
@@ -83,23 +84,34 @@ test.each([1, 2, 3, 4, 5])("a guard kills all of a job that was followed, and no
   expect(computer.signals.toSorted()).toEqual([...own].map((pid) => [pid, "SIGKILL"]).sort());
 });
 
-describe.each(["terminate", "kill"] as const)("%s", (end) => {
-  test.each([1, 2, 3])("reaches a script before its steps, so that it starts no next one (seed %i)", (seed) => {
-    const [computer, random] = [new Computer(), new Random(seed)];
-    const others = Array.from({ length: 20 }, () => computer.start(1));
-    const steps: number[] = [];
-    // The steps get the pids in any order, as after a wrap-around.
-    while (others.length > 0) {
-      for (const pid of others.splice(random.below(others.length), 1)) computer.end(pid);
-      steps.push(computer.start(random.pick([1, ...steps])));
-    }
-    const entries = [...computer.running.values()];
-    const known = entries.map(({ identity }) => identity);
-    new Job(() => undefined, MARK, known, computer.list)[end]();
-    const order = computer.signals.map(([pid]) => pid);
-    expect(order.toSorted()).toEqual(steps.toSorted());
-    expect(entries.filter(({ parent, pid }) => order.indexOf(pid) < order.indexOf(parent))).toEqual([]);
-  });
+test.each(["terminate", "kill"] as const)("%s reaches a script before its steps, so it starts no next one", (end) => {
+  const [computer, random] = [new Computer(), new Random(1)];
+  const others = Array.from({ length: 40 }, () => computer.start(1));
+  const steps: number[] = [];
+  // The steps get the pids in any order, as after a wrap-around. A script may also wait for the output of an orphan.
+  while (others.length > 0) {
+    for (const pid of others.splice(random.below(others.length), 1)) computer.end(pid);
+    steps.push(computer.start(random.pick([1, ...steps]), MARK));
+  }
+  new Job(() => undefined, MARK, [], computer.list)[end]();
+  expect(computer.signals.map(([pid]) => pid)).toEqual(steps);
+});
+
+test("processes that have started in the same tick of the clock are in the order of their pids", () => {
+  const entries = [100, 99, 101].map((pid) => ({
+    pid,
+    parent: 1,
+    start: 7,
+    identity: `${pid}`,
+    environment: () => MARK,
+  }));
+  const job = new Job(
+    () => undefined,
+    MARK,
+    [],
+    () => entries,
+  );
+  expect([...job.scan()]).toEqual([99, 100, 101]);
 });
 
 test("an idle job is followed without reading other processes, and less often among many", () => {
@@ -136,7 +148,8 @@ test.runIf(process.platform === "linux")(
     const zombie = Number(await once(shell.stdout, "data"));
     await vi.waitUntil(() => statOf(zombie)[2] === "Z" && statOf(shell.pid)[1] === "(sleep)");
     expect(find(zombie)).toBeUndefined();
-    expect(entry).toMatchObject({ parent: process.pid, identity: `${shell.pid} ${statOf(shell.pid)[21]}` });
+    const start = Number(statOf(shell.pid)[21]);
+    expect(entry).toMatchObject({ parent: process.pid, start, identity: `${shell.pid} ${start}` });
   },
 );
 
@@ -180,7 +193,7 @@ test("a program does not start if its lock is overdue, as after a stop in the wa
 
 test("a step that was started just before SIGKILL is killed too", () => {
   const entry = (pid: number) => {
-    return { pid, parent: 1, identity: `${pid}`, environment: () => "LOCK=a" };
+    return { pid, parent: 1, start: 0, identity: `${pid}`, environment: () => "LOCK=a" };
   };
   const self = { ...entry(process.pid), environment: () => "" };
   const running = new Set([2 ** 30]);
