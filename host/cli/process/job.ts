@@ -68,13 +68,13 @@ export class Job {
     const pids = new Set([this.root() ?? [], found.map(({ pid }) => pid)].flat());
     // The loop also visits the pids that it adds.
     for (const ancestor of pids) for (const { parent, pid } of all) if (parent === ancestor) pids.add(pid);
-    const own = all.filter(({ pid }) => pids.has(pid)).sort((a, b) => a.start - b.start || a.pid - b.pid);
+    const own = all.filter(({ pid }) => pids.has(pid));
     // A failed listing must not make the job forget its processes.
     if (all.length > 0) this.#known = new Set(own.map(({ identity }) => identity));
     for (const { pid } of all) if (!pids.has(pid)) others.add(pid);
     this.#others = others;
     this.#listedAt = performance.now();
-    return new Set([...own.map(({ pid }) => pid), ...pids]);
+    return new Set([this.root() ?? [], oldestFirst(own)].flat());
   }
 
   /** Signals the job's processes. None gets SIGTERM twice, which many programs take as an order to skip their cleanup. */
@@ -107,6 +107,18 @@ export class Job {
     }
     return pids.length > 0;
   }
+}
+
+/** Start times are coarse. Among equal ones, a parent comes before its children, and otherwise the pids decide. */
+function oldestFirst(entries: readonly ProcessEntry[]): number[] {
+  const sorted = entries.toSorted((a, b) => a.start - b.start || a.pid - b.pid);
+  const parents = new Map(sorted.map(({ parent, pid }) => [pid, parent]));
+  const takeWithAncestors = (pid: number): number[] => {
+    const parent = parents.get(pid);
+    parents.delete(pid);
+    return parent === undefined ? [] : [...takeWithAncestors(parent), pid];
+  };
+  return sorted.flatMap(({ pid }) => takeWithAncestors(pid));
 }
 
 /** Waits until a job has ended. Its processes get SIGTERM and SIGKILL after the given ms. */

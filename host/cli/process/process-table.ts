@@ -26,7 +26,8 @@ export function listProcesses(platform = process.platform, skips = (_pid: number
       .flatMap(fromProc);
   if (platform === "linux" || platform === "win32") return [];
   const args = ["axeww", "-o", "pid=,ppid=,stat=,lstart=,command="];
-  const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env: { LC_ALL: "C" }, maxBuffer: 1 << 28 });
+  const env = { LC_ALL: "C", TZ: "UTC" };
+  const { stdout } = spawnSync("/bin/ps", args, { encoding: "utf8", env, maxBuffer: 1 << 28 });
   const rows = (stdout ?? "").matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.{24})(.*)/gm);
   return [...rows].map(([, pid, parent, start, rest = ""]) => {
     const identity = `${pid} ${start}`;

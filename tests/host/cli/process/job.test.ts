@@ -97,21 +97,22 @@ test.each(["terminate", "kill"] as const)("%s reaches a script before its steps,
   expect(computer.signals.map(([pid]) => pid)).toEqual(steps);
 });
 
-test("processes that have started in the same tick of the clock are in the order of their pids", () => {
-  const entries = [100, 99, 101].map((pid) => ({
-    pid,
-    parent: 1,
-    start: 7,
-    identity: `${pid}`,
-    environment: () => MARK,
-  }));
-  const job = new Job(
-    () => undefined,
-    MARK,
-    [],
-    () => entries,
-  );
-  expect([...job.scan()]).toEqual([99, 100, 101]);
+test("within one tick of the clock, the command comes first, then parents, and then lower pids", () => {
+  // The pids wrap around between the scripts 901 and 902, and their step 5. The process 4 is an orphan.
+  const parents = { 100: 900, 4: 1, 5: 902, 900: 1, 901: 900, 902: 901, 99: 900 };
+  const entries = Object.entries(parents).map(([pid, parent]) => {
+    return { pid: Number(pid), parent, start: 7, identity: pid, environment: () => MARK };
+  });
+  const orderWith = (root?: number) => [
+    ...new Job(
+      () => root,
+      MARK,
+      [],
+      () => entries.toReversed(),
+    ).scan(),
+  ];
+  expect(orderWith(900)).toEqual([900, 4, 901, 902, 5, 99, 100]);
+  expect(orderWith(undefined)).toEqual([4, 900, 901, 902, 5, 99, 100]);
 });
 
 test("an idle job is followed without reading other processes, and less often among many", () => {
