@@ -4,7 +4,7 @@
  * whatever happens. Nobody else looks there.
  */
 
-import { createServer } from "node:net";
+import { createServer, type Server } from "node:net";
 import { isFree, isUdpFree } from "../../../host/cli/process/ports.js";
 
 const HOST = "127.0.0.1";
@@ -13,17 +13,18 @@ const HOST = "127.0.0.1";
 const PORTS = { first: 20_000, count: 6000 };
 /** From a port to the one that reserves it. */
 const TO_RESERVATION = PORTS.count;
-const ATTEMPTS = 200;
+const ATTEMPTS = 2000;
 
 /** The first of a row of ports that nobody uses, neither for TCP nor for UDP. They are this process's until it ends. */
 export async function freePort(row = 1): Promise<number> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const first = PORTS.first + Math.floor(Math.random() * (PORTS.count - row));
     const ports = Array.from({ length: row }, (_, i) => first + i);
-    const reserved = await Promise.all(ports.map(reserve));
-    if (!reserved.every(Boolean)) continue;
-    const free = await Promise.all(ports.flatMap((port) => [isFree(HOST, port), isUdpFree(HOST, port)]));
-    if (free.every(Boolean)) return first;
+    const reservations = await Promise.all(ports.map(reserve));
+    const checks = () => Promise.all(ports.flatMap((port) => [isFree(HOST, port), isUdpFree(HOST, port)]));
+    if (reservations.every(Boolean) && (await checks()).every(Boolean)) return first;
+    // Otherwise, the search for a long row would fill the range with its own failed attempts.
+    for (const reservation of reservations) reservation?.close();
   }
   throw new Error(`no free port found in ${ATTEMPTS} attempts`);
 }
@@ -34,14 +35,11 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Whether nobody else has reserved the port. From then on, this process has. */
-function reserve(port: number): Promise<boolean> {
+/** Returns the socket that reserves the port, unless it is reserved already. */
+function reserve(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());
-    server.once("error", () => resolve(false));
-    server.listen(port + TO_RESERVATION, HOST, () => {
-      server.unref();
-      resolve(true);
-    });
+    server.once("error", () => resolve(undefined));
+    server.listen(port + TO_RESERVATION, HOST, () => resolve(server.unref()));
   });
 }
