@@ -6,7 +6,7 @@ import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import { readNodeRecord } from "../../../host/member/directory/node-record.js";
 import { PodVolume } from "../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
-import { CliProcess, QUICK, runCli } from "../../support/processes/harness.js";
+import { CliProcess, QUICK, runCli, STEADY } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 import { Archive, DAMAGE, IDS } from "./archive.js";
 
@@ -39,7 +39,7 @@ async function serve(archive: Archive, part: string, started: CliProcess[] = [])
   const moved = ["--moved", ...IDS.flatMap((id) => ["--member", member(id)])];
   const starts = (isBackup ? [1] : IDS).map(async (id) => {
     const flags = isBackup ? ["--data", "restored"] : ["--data", `${part}/${id}`, ...moved];
-    const node = new CliProcess(["serve", ...flags, ...QUICK], { cwd });
+    const node = new CliProcess(["serve", ...flags, ...QUICK, ...STEADY], { cwd });
     started.push(node);
     onTestFinished(() => expect(node.stderr.match(/"event":"[^"]+"/g)?.join()).not.toMatch(DAMAGE));
     await expect.poll(() => statusOf(`http://${http(id)}/readyz`)).toBe(200);

@@ -18,8 +18,11 @@ const POLL_MS = 20;
 
 /** Little jitter: the tests wait for elections. The timeout is the default, because a busy machine deposes leaders at a shorter one. */
 export const QUICK = ["--election-jitter", "300", "--heartbeat", "50"];
-/** Overrides {@link QUICK} for tests that count on their leader: an overloaded machine pauses a process for over a second. */
-export const STEADY = ["--election-timeout", "2500", "--election-jitter", "1000"];
+/**
+ * Follows {@link QUICK} in tests that count on their leader and its responses. An overloaded machine pauses a process
+ * for over a second, and may need longer than the default request timeout to hash a password.
+ */
+export const STEADY = ["--election-timeout", "2500", "--election-jitter", "1000", "--request-timeout", "60000"];
 
 export function assertBuilt(): void {
   if (!existsSync(MAIN)) throw new Error(`${MAIN} is missing: run \`npm run build\` before these tests`);
