@@ -104,7 +104,7 @@ async function installLocked() {
   progress("installing dependencies (npm ci)");
   // An install that is interrupted from here on must not look like a whole one.
   await rm(join(ROOT, RECORD), { force: true });
-  const flags = ["--include=dev", "--include=optional", "--prefer-offline", "--no-audit", "--no-fund"];
+  const flags = ["--include=dev", "--include=optional", "--no-audit", "--no-fund"];
   const { status, output } = await runNpm(["ci", ...flags], { capture: true, env: { [INSTALLING]: "1" } });
   if (status === 0) return;
   process.stderr.write(output);

@@ -28,7 +28,7 @@ export class Terminal {
 
   start(line: string) {
     const PATH = `${dirname(this.node)}${delimiter}${process.env["PATH"]}`;
-    const npm = { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_yes: "true" };
+    const npm = { npm_config_audit: "false", npm_config_yes: "true" };
     const env = { ...process.env, ...npm, ...this.variables, PATH, NO_COLOR: "1" };
     const child = spawn(line, { cwd: this.directory, env, shell: true, detached: true });
     let output = "";
