@@ -35,10 +35,11 @@ it("a start fails under timers that stand still, and leaves its directory free",
 
 it("calls fail if the timers are frozen after the start", async () => {
   const replica = await startReplica(journal);
-  // A tick that the start has already scheduled would still serve a query.
   await replica.queries.lines();
-  await new Promise((resolve) => setImmediate(resolve));
+  // A heartbeat can schedule a tick at any time. One from before the freeze would still serve a query.
+  const earlierTicks = new Promise((resolve) => setImmediate(resolve));
   vi.useFakeTimers();
+  await earlierTicks;
   const calls = [replica.commands.add("a"), replica.queries.lines(), replica.watch.lines().next()];
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow(SETTING)));
   vi.useRealTimers();
